@@ -56,19 +56,19 @@ if get_option('b_sanitize') != 'none'
 endif
 
 # Everything includes by "FOLDER/module.h"; the generated headers stand in the same place of the build folder.
-# implicit_include_directories is off everywhere: src/base/time.h would stand before the system's <time.h>.
+# implicit_include_directories is off everywhere: src/lib/base/time.h would stand before the system's <time.h>.
 include_roots = ['src']
 if fs.exists('include')
     include_roots += 'include'
 endif
 kith_inc = include_directories(include_roots)
-# Layers 1 to 4 and src/peer are pure and get by with ISO C.
+# Layers 1 to 4 and src/core/peer are pure and get by with ISO C.
 pure_args = []
 system_args = ['-D_GNU_SOURCE']
 
 # libkith alone, for projects that have Kith as a subproject: it needs only libc.
 if not get_option('programs')
-    subdir('src/client')
+    subdir('src/client/libkith')
     subdir_done()
 endif
 
@@ -109,18 +109,32 @@ if fuzz
     add_project_link_arguments('-fsanitize=fuzzer-no-link', language: 'c')
 endif
 
-# A folder's meson.build makes static_library('kith_FOLDER') and declares kith_FOLDER_dep; src/base shows how.
+# A folder's meson.build makes static_library('kith_FOLDER') and declares kith_FOLDER_dep; src/lib/base shows how.
+# The name omits the group: src/core/control is kith_control.
+groups = ['lib', 'core', 'formats', 'daemon', 'workload', 'client', 'addons']
 folders = [
-    'base',                                                                   # layer 1
-    'wire', 'graph', 'balance', 'metrics/store', 'calendar', 'bus/wire', 'regex', # layer 2
-    'pki', 'auth', 'audit', 'state', 'metrics/forecast', 'bus/rules', 'flags', 'jsonschema', 'network', # layer 3
-    'gossip', 'control', 'mesh', 'bus/rpc', 'earn',                           # layer 4
-    'os', 'store', 'spec', 'view', 'query', 'bus/replicator',                 # layer 5
-    'peer', 'runtime', 'compose', 'bus/rule_file', 'oidc', 'metrics/analysis', # layer 6
-    'daemon', 'sim', 'client', 'profiler', 'remote',                          # layer 7
-    'http', 'api/dns', 'connection', 'runner', 'image', 'backup', 'diagnose', # layer 8
-    'api/consul', 'api/v1', 'api/ui', 'deploy', 'admin',                      # layer 9
-    'bus', 'earn/daemon',                                                     # layer 10
+    # layer 1
+    'lib/base',
+    # layer 2
+    'core/wire', 'lib/graph', 'core/balance', 'metrics/store', 'lib/calendar', 'addons/bus/wire', 'lib/regex',
+    # layer 3
+    'core/pki', 'core/auth', 'core/audit', 'core/state', 'metrics/forecast',
+    'addons/bus/rules', 'core/flags', 'lib/jsonschema', 'core/network',
+    # layer 4
+    'core/gossip', 'core/control', 'core/mesh', 'addons/bus/rpc', 'addons/earn',
+    # layer 5
+    'lib/os', 'daemon/store', 'formats/spec', 'formats/view', 'api/query', 'addons/bus/replicator',
+    # layer 6
+    'core/peer', 'workload/runtime', 'formats/compose', 'addons/bus/rule_file', 'api/oidc', 'metrics/analysis',
+    # layer 7
+    'daemon', 'sim', 'client/libkith', 'addons/profiler', 'client/remote',
+    # layer 8
+    'api/http', 'api/dns', 'client/connection', 'workload/runner',
+    'workload/image', 'workload/storage', 'client/diagnose',
+    # layer 9
+    'api/consul', 'api/v1', 'api/ui', 'client/deploy', 'client/admin',
+    # layer 10
+    'addons/bus', 'addons/earn/daemon',
 ]
 foreach folder : folders
     if fs.exists('src' / folder / 'meson.build')
@@ -156,7 +170,7 @@ foreach name, parts : programs
     endif
 endforeach
 
-# For testing the simulator's checkers: it can break one promise at a time (src/base/plant.h). What has a fault to plant
+# For testing the simulator's checkers: it can break one promise at a time (src/lib/base/plant.h). What has a fault to plant
 # is compiled once more, and stands before the archives, of which the linker then takes only the rest.
 executable(
     'kith-sim-planted',

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Generates the events and effects of the state machine from proto/machine. CONTRIBUTING.md describes the keys.
 
-Each NAME.toml becomes machine_NAME.h with the C types, and machine_NAME.c with the tables (src/wire/value.h) by which
+Each NAME.toml becomes machine_NAME.h with the C types, and machine_NAME.c with the tables (src/core/wire/value.h) by which
 they are copied, printed and hashed. These values never leave the process, so their fields have no bounds.
 """
 
@@ -228,15 +228,15 @@ class File:
 
     def header(self, homes: dict[str, str]) -> str:
         guard = f"KITH_WIRE_GEN_{self.name.upper()}_H"
-        out = f'{self.banner()}#ifndef {guard}\n#define {guard}\n{comment(self.doc)}#include "base/time.h"\n'
-        out += "".join(f'#include "wire/gen/{other}.h"\n' for other in self.includes(homes))
-        out += '#include "wire/value.h"\n\n'
+        out = f'{self.banner()}#ifndef {guard}\n#define {guard}\n{comment(self.doc)}#include "lib/base/time.h"\n'
+        out += "".join(f'#include "core/wire/gen/{other}.h"\n' for other in self.includes(homes))
+        out += '#include "core/wire/value.h"\n\n'
         out += "".join(f"{e.declaration()}extern const struct wire_enum {e.name}_enum;\n\n" for e in self.enums)
         out += "".join(f"{s.declaration()}extern const struct wire_struct {s.name}_struct;\n\n" for s in self.structs)
         return out + (self.union_declaration() if self.union else "") + "#endif\n"
 
     def tables(self) -> str:
-        out = f'{self.banner()}#include "wire/gen/{self.name}.h"\n\n#include <stddef.h>\n\n'
+        out = f'{self.banner()}#include "core/wire/gen/{self.name}.h"\n\n#include <stddef.h>\n\n'
         out += "".join(enum.table() for enum in self.enums) + "".join(struct.table() for struct in self.structs)
         out += "".join(struct.declaration() + struct.table("static ") for struct in self.inline)
         if any(not kind.payload for kind in self.kinds.values()):

@@ -23,7 +23,7 @@ def kind_of(message: Message) -> str:
 
 
 def includes(messages: Iterable[Message]) -> str:
-    return "".join(f'#include "wire/gen/{file}.h"\n' for file in sorted({message.file for message in messages}))
+    return "".join(f'#include "core/wire/gen/{file}.h"\n' for file in sorted({message.file for message in messages}))
 
 
 def rule_members(permission: Permission) -> list[str]:

@@ -53,7 +53,7 @@ FIELD_KEYS = {
     "id", "name", "type", "doc", "since", "required", "optional", "secret", "open", "max", "max_items", "min",
     "max_value", "change", "needs", "level", "names",
 }
-# Every field of this struct, and of the structs inside it, declares the keys of RULES and `level`: see wire/value.h.
+# Every field of this struct, and of the structs inside it, declares the keys of RULES and `level`: see core/wire/value.h.
 RULED = "service_spec"
 RULED_AS_A_WHOLE = {"pair"}
 RULES = {
@@ -434,8 +434,8 @@ def header(schema, file):
     guard = f"KITH_WIRE_GEN_{file.upper()}_H"
     doc = comment(schema.docs[file])
     out = banner(file) + f"#ifndef {guard}\n#define {guard}\n{doc}"
-    out += '#include "wire/codec.h"\n'
-    out += "".join(f'#include "wire/gen/{other}.h"\n' for other in schema.includes[file]) + "\n"
+    out += '#include "core/wire/codec.h"\n'
+    out += "".join(f'#include "core/wire/gen/{other}.h"\n' for other in schema.includes[file]) + "\n"
     out += "".join(enum_h(i) for i in schema.items.values() if isinstance(i, Enum) and i.file == file)
     structs = schema.order[file]
     out += "".join(struct_h(s) for s in structs)
@@ -532,14 +532,14 @@ void {n}_copy(struct arena *mem, struct {n} *ret, const struct {n} *v)
 
 
 def source(schema, file):
-    out = banner(file) + f'#include "wire/gen/{file}.h"\n\n#include "wire/print.h"\n\n#include <stddef.h>\n\n'
+    out = banner(file) + f'#include "core/wire/gen/{file}.h"\n\n#include "core/wire/print.h"\n\n#include <stddef.h>\n\n'
     out += "".join(enum_c(i) for i in schema.items.values() if isinstance(i, Enum) and i.file == file)
     return out + "".join(struct_c(s) for s in schema.order[file])
 
 
 SIZES = {"bool": 1, "u8": 2, "u16": 3, "u32": 5, "u64": 9, "i64": 9, "ulid": 18, "key32": 34, "enum": 5}
 HUGE = 2**30
-FRAME_MAX = 4 * 2**20  # FRAME_MAX_BYTES of src/wire/frame.h
+FRAME_MAX = 4 * 2**20  # FRAME_MAX_BYTES of src/core/wire/frame.h
 
 
 def largest(struct, path=()):
@@ -569,8 +569,8 @@ def kinds_h(schema):
  * What a frame can carry: the number in the envelope, its lane and the table of its payload. With it
  * any payload can be checked and printed by number (wire_payload_check() and wire_payload_print()).
  */
-#include "wire/codec.h"
-#include "wire/gen/{lanes.file}.h"
+#include "core/wire/codec.h"
+#include "core/wire/gen/{lanes.file}.h"
 
 enum wire_kind {{
 {kinds}}};
@@ -601,9 +601,9 @@ def kinds_c(schema):
         for m in schema.messages()
     )
     structs = sorted(schema.structs(), key=lambda s: s.name)
-    return f"""{banner("")}#include "wire/gen/kinds.h"
+    return f"""{banner("")}#include "core/wire/gen/kinds.h"
 
-{"".join(f'#include "wire/gen/{f}.h"' + chr(10) for f in files)}
+{"".join(f'#include "core/wire/gen/{f}.h"' + chr(10) for f in files)}
 const struct wire_kind_info wire_kinds[] = {{
 {rows}}};
 const uint32_t wire_kinds_n = {len(schema.messages())};

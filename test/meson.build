@@ -17,14 +17,15 @@ unit_linker = get_option('b_sanitize') == 'none' ? [] : cc.get_supported_link_ar
 
 foreach folder : folders + ['cmd']
     if fs.exists('unit' / folder / 'meson.build')
-        label = folder.replace('/', '-')
+        group = folder.split('/')[0]
+        label = (group in groups ? folder.replace(group + '/', '') : folder).replace('/', '-')
         unit_modules = []
         unit_deps = []
         unit_sources = []
         unit_alone = []
         unit_wraps = {}
         subdir('unit' / folder)
-        folder_dep = get_variable('kith_' + folder.underscorify() + '_dep', kith_base_dep)
+        folder_dep = get_variable('kith_' + label.underscorify() + '_dep', kith_base_dep)
         # Compiled once for all of them.
         helpers = []
         if unit_sources.length() > 0

@@ -114,7 +114,7 @@ class Route:
         self.message = message
         self.method: str = http[1]
         self.path = http[2].replace("...}", "}")
-        self.pattern = re.sub(r"\{\w+\}", ":", re.sub(r"\{\w+\.\.\.\}", "*", http[2]))  # as in src/http/route.h
+        self.pattern = re.sub(r"\{\w+\}", ":", re.sub(r"\{\w+\.\.\.\}", "*", http[2]))  # as in src/api/http/route.h
         self.path_parameters = re.findall(r"\{(\w+)\}", self.path)
         self.effect = choice(where, table, "effect", EFFECTS, "reads" if self.method == "GET" else "changes")
         self.handler: str | None = table.get("handler")

@@ -8,42 +8,45 @@ SKIPPED = 77
 
 # Layer of each directory under src/. An include goes only to a lower one.
 LAYERS = {
-    "base": 1,
-    "wire": 2, "graph": 2, "balance": 2, "metrics/store": 2, "calendar": 2, "bus/wire": 2, "regex": 2,
-    "pki": 3, "auth": 3, "audit": 3, "state": 3, "metrics/forecast": 3, "bus/rules": 3, "flags": 3, "jsonschema": 3,
-    "network": 3,
-    "gossip": 4, "control": 4, "mesh": 4, "bus/rpc": 4, "earn": 4,
-    "os": 5, "store": 5, "spec": 5, "view": 5, "query": 5, "bus/replicator": 5,
-    "peer": 6, "runtime": 6, "compose": 6, "bus/rule_file": 6, "oidc": 6, "metrics/analysis": 6,
-    "daemon": 7, "sim": 7, "client": 7, "profiler": 7, "remote": 7,
-    "http": 8, "api/dns": 8, "runner": 8, "image": 8, "backup": 8, "connection": 8, "diagnose": 8,
-    "api/consul": 9, "api/v1": 9, "api/ui": 9, "deploy": 9, "admin": 9,
-    "bus": 10, "earn/daemon": 10,
+    "lib/base": 1,
+    "core/wire": 2, "lib/graph": 2, "core/balance": 2, "metrics/store": 2, "lib/calendar": 2, "addons/bus/wire": 2, "lib/regex": 2,
+    "core/pki": 3, "core/auth": 3, "core/audit": 3, "core/state": 3, "metrics/forecast": 3, "addons/bus/rules": 3, "core/flags": 3, "lib/jsonschema": 3,
+    "core/network": 3,
+    "core/gossip": 4, "core/control": 4, "core/mesh": 4, "addons/bus/rpc": 4, "addons/earn": 4,
+    "lib/os": 5, "daemon/store": 5, "formats/spec": 5, "formats/view": 5, "api/query": 5, "addons/bus/replicator": 5,
+    "core/peer": 6, "workload/runtime": 6, "formats/compose": 6, "addons/bus/rule_file": 6, "api/oidc": 6, "metrics/analysis": 6,
+    "daemon": 7, "sim": 7, "client/libkith": 7, "addons/profiler": 7, "client/remote": 7,
+    "api/http": 8, "api/dns": 8, "workload/runner": 8, "workload/image": 8, "workload/storage": 8, "client/connection": 8, "client/diagnose": 8,
+    "api/consul": 9, "api/v1": 9, "api/ui": 9, "client/deploy": 9, "client/admin": 9,
+    "addons/bus": 10, "addons/earn/daemon": 10,
     "cmd": 11,
 }
 
+# Directories that group others. meson.build has the same list.
+GROUPS = {"lib", "core", "formats", "daemon", "workload", "client", "addons"}
+
 # Directories of optional features. Only programs and other add-ons include them.
-ADD_ONS = ("bus/", "earn/", "profiler/")
+ADD_ONS = ("addons/",)
 
 # The only includes within one layer.
-SAME_LAYER = {"auth": {"pki"}, "audit": {"pki"}, "store": {"os"}}
+SAME_LAYER = {"core/auth": {"core/pki"}, "core/audit": {"core/pki"}, "daemon/store": {"lib/os"}}
 
 # Directories that count as a part of another one, because each includes the other.
 PART_OF = {
-    "api/model": "http",
-    "bus/replicator/daemon": "bus", "bus/rpc/daemon": "bus", "bus/rules/daemon": "bus",
+    "api/model": "api/http",
+    "addons/bus/replicator/daemon": "addons/bus", "addons/bus/rpc/daemon": "addons/bus", "addons/bus/rules/daemon": "addons/bus",
 }
 
 # Directories within a directory, lowest first: an include goes only to an earlier one. Files next to them are above all.
 PARTS = {
-    "gossip": ["common", "detector", "membership", "overlay", "broadcast", "topics", "load"],
-    "control": ["catalog", "common", "audit", "secrets", "stacks", "endpoints", "placement", "network", "flags", "alerts",
+    "core/gossip": ["common", "detector", "membership", "overlay", "broadcast", "topics", "load"],
+    "core/control": ["catalog", "services", "common", "audit", "secrets", "stacks", "endpoints", "placement", "network", "flags", "alerts",
                 "host", "kv", "https", "telemetry", "storage", "federation", "commands", "scaling", "healing", "bus", "requests", "access"],
 }
 
 # No socket, file, clock, sleep, thread, environment or randomness of its own: the machine.
-PURE = {"base", "wire", "bus/rules", "flags", "pki", "auth", "audit", "graph", "balance", "metrics/store", "calendar",
-        "bus/wire", "bus/replicator", "mesh", "network", "earn", "state", "gossip", "control", "peer"}
+PURE = {"lib/base", "core/wire", "addons/bus/rules", "core/flags", "core/pki", "core/auth", "core/audit", "lib/graph", "core/balance", "metrics/store", "lib/calendar",
+        "addons/bus/wire", "addons/bus/replicator", "core/mesh", "core/network", "addons/earn", "core/state", "core/gossip", "core/control", "core/peer"}
 
 
 def directory_of(path):
@@ -54,6 +57,12 @@ def directory_of(path):
         if prefix in LAYERS or prefix in PART_OF:
             return PART_OF.get(prefix, prefix)
     return parts[0]
+
+
+def short_name(directory):
+    """A directory without its group, as libraries and unit tests are named: control for core/control."""
+    group, _, rest = directory.partition("/")
+    return rest if rest and group in GROUPS else directory
 
 
 def files(root, folders, endings):

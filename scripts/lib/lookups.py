@@ -16,7 +16,7 @@ class Endpoint(ctypes.Structure):
 
 @functools.cache
 def load(build: str) -> ctypes.CDLL:
-    library = ctypes.CDLL(os.path.join(build, "src/client/libkith.so"))
+    library = ctypes.CDLL(os.path.join(build, "src/client/libkith/libkith.so"))
     library.kith_open.restype = ctypes.c_void_p
     library.kith_lookup.argtypes = [ctypes.c_void_p, ctypes.c_char_p, ctypes.c_void_p, ctypes.POINTER(Endpoint), ctypes.c_size_t,
                                     ctypes.c_void_p]

@@ -27,7 +27,8 @@ REAL_TIME_TIMEOUT_S = 1800
 BATCH_TIMEOUT_S = 3600  # a batch job gets only the CPU time that real-time jobs leave
 
 # Unit tests of these directories use no clock or socket, so they do not depend on timing.
-COMPUTE_ONLY = {directory.replace("/", "-") for directory in layers.PURE | {"sim", "spec", "view", "jsonschema", "metrics/forecast"}}
+COMPUTE_ONLY = {layers.short_name(directory).replace("/", "-")
+                for directory in layers.PURE | {"sim", "formats/spec", "formats/view", "lib/jsonschema", "metrics/forecast"}}
 
 # The mesh has fixed addresses, 127.77.0.0/16, and these tests use them outside a network namespace.
 USE_MESH_ADDRESSES = {"cluster/network/test_mesh.py", "cluster/network/test_mesh_tls.py", "cluster/security/test_exposure.py",

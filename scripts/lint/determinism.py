@@ -13,7 +13,7 @@ import layers
 TEXT = re.compile(r'/\*.*?\*/|//[^\n]*|"(?:\\.|[^"\\\n])*"|\'(?:\\.|[^\'\\\n])*\'', re.S)
 FORBIDDEN = [
     (re.compile(r"\b(float|double|_Complex)\b"), "floating point: compute in integers"),
-    (re.compile(r"\b(HASH_ITER|HASH_SORT|HASH_SELECT)\b|\bhh\.(next|prev)\b"), "iteration over a hash table: use base/tree.h"),
+    (re.compile(r"\b(HASH_ITER|HASH_SORT|HASH_SELECT)\b|\bhh\.(next|prev)\b"), "iteration over a hash table: use lib/base/tree.h"),
 ]
 ADDRESS = re.compile(r'"(?:\\.|[^"\\\n])*%p')
 

@@ -11,26 +11,26 @@ import layers
 # Libraries whose headers a folder may include, beyond libc. Every folder may use the ordered tree and the hash table.
 EVERYWHERE = {"uthash", "bsd"}
 LIBRARIES = {
-    "base": {"arpa"}, "wire": {"msgpack"}, "balance": {"stdatomic"},
-    "pki": {"sodium", "arpa"}, "auth": {"sodium", "arpa"}, "audit": {"sodium"}, "state": {"sodium"}, "metrics/forecast": {"math"},
-    "jsonschema": {"jansson", "float"}, "regex": {"pcre2"},
-    "gossip": {"zstd"}, "bus/rpc": {"jansson"},
-    "os": {"curl"}, "store": {"lmdb"}, "spec": {"libfyaml", "jansson"}, "view": {"jansson"},
-    "compose": {"yaml", "jansson"}, "oidc": {"jansson", "sodium"}, "metrics/analysis": {"jansson"},
-    "diagnose": {"jansson"}, "admin": {"jansson"},
-    "daemon": {"sodium", "czmq", "zmq", "gnutls"}, "client": {"zmq"}, "profiler": {"elfutils", "elf", "link", "jansson"},
-    "http": {"czmq", "zmq", "microhttpd", "gnutls", "wslay", "sha1", "jansson"},
-    "api/dns": {"czmq", "zmq"}, "image": {"curl", "jansson", "sodium", "zstd"},
-    "backup": {"jansson", "sodium"}, "remote": {"jansson"}, "api/consul": {"jansson"}, "api/v1": {"jansson"},
-    "deploy": {"sodium"},
-    "bus": {"gnutls", "jansson", "sodium"}, "earn/daemon": {"jansson", "sodium"},
+    "lib/base": {"arpa"}, "core/wire": {"msgpack"}, "core/balance": {"stdatomic"},
+    "core/pki": {"sodium", "arpa"}, "core/auth": {"sodium", "arpa"}, "core/audit": {"sodium"}, "core/state": {"sodium"}, "metrics/forecast": {"math"},
+    "lib/jsonschema": {"jansson", "float"}, "lib/regex": {"pcre2"},
+    "core/gossip": {"zstd"}, "addons/bus/rpc": {"jansson"},
+    "lib/os": {"curl"}, "daemon/store": {"lmdb"}, "formats/spec": {"libfyaml", "jansson"}, "formats/view": {"jansson"},
+    "formats/compose": {"yaml", "jansson"}, "api/oidc": {"jansson", "sodium"}, "metrics/analysis": {"jansson"},
+    "client/diagnose": {"jansson"}, "client/admin": {"jansson"},
+    "daemon": {"sodium", "czmq", "zmq", "gnutls"}, "client/libkith": {"zmq"}, "addons/profiler": {"elfutils", "elf", "link", "jansson"},
+    "api/http": {"czmq", "zmq", "microhttpd", "gnutls", "wslay", "sha1", "jansson"},
+    "api/dns": {"czmq", "zmq"}, "workload/image": {"curl", "jansson", "sodium", "zstd"},
+    "workload/storage": {"jansson", "sodium"}, "client/remote": {"jansson"}, "api/consul": {"jansson"}, "api/v1": {"jansson"},
+    "client/deploy": {"sodium"},
+    "addons/bus": {"gnutls", "jansson", "sodium"}, "addons/earn/daemon": {"jansson", "sodium"},
     "cmd": {"sodium", "jansson"},
 }
 # Folders that a layer below would allow, and the design does not: the machine never reads the store.
-FORBIDDEN = {"peer": {"os", "store", "spec", "view", "query"}}
+FORBIDDEN = {"core/peer": {"lib/os", "daemon/store", "formats/spec", "formats/view", "api/query"}}
 
 # All parts of a folder together: for those that speak of several.
-TOGETHER = {"control/control_internal.h": {"commands", "scaling", "healing", "bus", "requests", "access"}}
+TOGETHER = {"core/control/control_internal.h": {"commands", "scaling", "healing", "bus", "requests", "access"}}
 
 ISO_C = {"assert", "ctype", "errno", "inttypes", "limits", "stdalign", "stdarg", "stdbool", "stddef", "stdint",
          "stdio", "stdlib", "stdnoreturn", "string"}
@@ -48,10 +48,10 @@ def wrong_own(folder, target, root):
     """What is wrong with `#include "target"` in src/folder, or None."""
     other = layers.directory_of(target)
     if other == "kith":
-        return None if folder in ("client", "connection", "cmd") else "public headers are for src/client, src/connection and src/cmd"
+        return None if folder in ("client/libkith", "client/connection", "cmd") else "public headers are for src/client/libkith, src/client/connection and src/cmd"
     if other not in layers.LAYERS or "/" not in target:
         return 'write it as "FOLDER/module.h"'
-    if target.startswith("wire/gen/"):
+    if target.startswith("core/wire/gen/"):
         target = None  # made by the build
     if target and not os.path.exists(os.path.join(root, "src", target)):
         return f"there is no src/{target}"
@@ -68,11 +68,12 @@ def wrong_own(folder, target, root):
 
 def wrong_part(path, target):
     """What is wrong with `#include "target"` in src/FOLDER/PART/path of the same folder, or None."""
-    folder, part = path.split("/")[1:3]
+    folder = layers.directory_of(path.removeprefix("src/"))
+    part = path.removeprefix(f"src/{folder}/").split("/")[0]
     parts = layers.PARTS.get(folder, [])
-    if part not in parts or target.split("/")[0] != folder or part in TOGETHER.get(target, ()):
+    if part not in parts or layers.directory_of(target) != folder or part in TOGETHER.get(target, ()):
         return None
-    other = target.split("/")[1]
+    other = target.removeprefix(folder + "/").split("/")[0]
     if other in parts[:parts.index(part) + 1]:
         return None
     return f"src/{folder}/{part} is below it: the order of parts is in scripts/lib/layers.py"
@@ -95,7 +96,7 @@ def named_twice(paths):
     """Headers with the name of another: which of them is meant would be known from the folder alone."""
     first = {}
     for path in paths:
-        if path.startswith(("src/cmd/", "src/runner/")):  # private to one program
+        if path.startswith(("src/cmd/", "src/workload/runner/")):  # private to one program
             continue
         other = first.setdefault(os.path.basename(path), path)
         if other != path:
@@ -109,7 +110,7 @@ def check(root):
         if folder not in layers.LAYERS:
             problems.append(f"{path}:1: src/{folder} is in no layer of scripts/lib/layers.py")
             continue
-        if folder in layers.PARTS and path.count("/") > 2 and path.split("/")[2] not in layers.PARTS[folder]:
+        if folder in layers.PARTS and path.count("/") > 3 and path.split("/")[3] not in layers.PARTS[folder]:
             problems.append(f"{path}:1: {os.path.dirname(path)} has no place among PARTS of scripts/lib/layers.py")
         text = layers.read(root, path)
         for number, line in enumerate(text.splitlines(), 1):

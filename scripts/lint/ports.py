@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""scripts/lint/ports.py [--write]: the tables of docs/reference/ports.md have the ports of src/base/default_ports.h, and all of them."""
+"""scripts/lint/ports.py [--write]: the tables of docs/reference/ports.md have the ports of src/lib/base/default_ports.h, and all of them."""
 import os
 import re
 import sys
@@ -7,7 +7,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import layers  # noqa: E402
 
-PAGE, HEADER = "docs/reference/ports.md", "src/base/default_ports.h"
+PAGE, HEADER = "docs/reference/ports.md", "src/lib/base/default_ports.h"
 TABLE = re.compile(r"(?:^\|.*\n)+", re.M)
 # In the order of the page. {NAME} is PORT_NAME, and {+NAME} its distance from PORT_BASE.
 TABLES = [

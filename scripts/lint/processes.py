@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""scripts/lint/processes.py: child processes are created by src/os/spawn.h, except in the files listed here."""
+"""scripts/lint/processes.py: child processes are created by src/lib/os/spawn.h, except in the files listed here."""
 import os
 import re
 import sys
@@ -8,12 +8,12 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import layers  # noqa: E402
 
 ALLOWED = {
-    "src/os/spawn.c": "it is the module",
-    "src/runner/child.c": "an instance changes its user and cgroup between clone() and exec()",
+    "src/lib/os/spawn.c": "it is the module",
+    "src/workload/runner/child.c": "an instance changes its user and cgroup between clone() and exec()",
     "src/daemon/pid1.c": "it is the init process of a container, and its child becomes the daemon",
-    "src/image/image_work.c": "a signal handler removes temporary files, and may only call _Fork()",
-    "src/runner/init/init.c": "kith-init links nothing but libc",
-    "src/runner/init/init_commands.c": "kith-init links nothing but libc",
+    "src/workload/image/image_work.c": "a signal handler removes temporary files, and may only call _Fork()",
+    "src/workload/runner/init/init.c": "kith-init links nothing but libc",
+    "src/workload/runner/init/init_commands.c": "kith-init links nothing but libc",
 }
 CALL = re.compile(r"(?<![\w.>])(v?fork|_Fork|forkpty|clone3?|posix_spawnp?|popen|system|daemon)\(|\bsyscall\(\s*SYS_(clone3?|v?fork)\b")
 NOT_CODE = re.compile(r"""/\*.*?\*/|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'""", re.S)
@@ -32,4 +32,4 @@ def check(root: str, allowed: dict[str, str]) -> list[str]:
 
 
 if __name__ == "__main__":
-    layers.finish(check(layers.ROOT, ALLOWED), "Use src/os/spawn.h.")
+    layers.finish(check(layers.ROOT, ALLOWED), "Use src/lib/os/spawn.h.")

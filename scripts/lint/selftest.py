@@ -84,59 +84,59 @@ def pages_whose_types_do_not_fit(root):
 
 @case
 def include_of_an_add_on(root):
-    plant(root, "src/bus/rules/rule.h", "")
-    plant(root, "src/cmd/kith/a.c", '#include "bus/rules/rule.h"\n')
-    plant(root, "src/earn/a.c", '#include "bus/rules/rule.h"\n')
+    plant(root, "src/addons/bus/rules/rule.h", "")
+    plant(root, "src/cmd/kith/a.c", '#include "addons/bus/rules/rule.h"\n')
+    plant(root, "src/addons/earn/a.c", '#include "addons/bus/rules/rule.h"\n')
     assert includes.check(root) == []
-    plant(root, "src/daemon/a.c", '#include "bus/rules/rule.h"\n')
+    plant(root, "src/daemon/a.c", '#include "addons/bus/rules/rule.h"\n')
     only(includes.check(root), "src/daemon/a.c:1", "add-on")
 
 
 @case
 def include_of_the_command_line(root):
     plant(root, "src/cmd/kith/ask.h", "")
-    plant(root, "src/bus/queues/a.c", '#include "cmd/kith/ask.h"\n')
-    only(includes.check(root), "src/bus/queues/a.c:1", "layer 11")
+    plant(root, "src/addons/bus/queues/a.c", '#include "cmd/kith/ask.h"\n')
+    only(includes.check(root), "src/addons/bus/queues/a.c:1", "layer 11")
 
 
 @case
 def include_that_climbs(root):
-    plant(root, "src/gossip/gossip.h", "")
-    plant(root, "src/wire/a.c", '#include "gossip/gossip.h"\n')
-    only(includes.check(root), "src/wire/a.c:1", "layer 4")
+    plant(root, "src/core/gossip/gossip.h", "")
+    plant(root, "src/core/wire/a.c", '#include "core/gossip/gossip.h"\n')
+    only(includes.check(root), "src/core/wire/a.c:1", "layer 4")
 
 
 @case
 def include_between_folders_of_a_layer(root):
-    plant(root, "src/balance/pick.h", "")
-    plant(root, "src/graph/a.c", '#include "balance/pick.h"\n')
-    only(includes.check(root), "src/graph/a.c:1", "layer 2")
+    plant(root, "src/core/balance/pick.h", "")
+    plant(root, "src/lib/graph/a.c", '#include "core/balance/pick.h"\n')
+    only(includes.check(root), "src/lib/graph/a.c:1", "layer 2")
 
 
 @case
 def include_of_the_store_by_the_machine(root):
-    plant(root, "src/store/store.h", "")
-    plant(root, "src/peer/a.c", '#include "store/store.h"\n')
-    only(includes.check(root), "src/peer/a.c:1", "pure")
+    plant(root, "src/daemon/store/store.h", "")
+    plant(root, "src/core/peer/a.c", '#include "daemon/store/store.h"\n')
+    only(includes.check(root), "src/core/peer/a.c:1", "pure")
 
 
 @case
 def include_of_a_missing_module(root):
-    plant(root, "src/graph/a.c", '#include "base/nothing.h"\n')
-    only(includes.check(root), "no src/base/nothing.h")
+    plant(root, "src/lib/graph/a.c", '#include "lib/base/nothing.h"\n')
+    only(includes.check(root), "no src/lib/base/nothing.h")
 
 
 @case
 def include_of_a_strange_library(root):
-    plant(root, "src/state/a.c", "#include <stdint.h>\n#include <sodium.h>\n#include <msgpack.h>\n")
-    only(includes.check(root), "src/state/a.c:3", "msgpack.h")
+    plant(root, "src/core/state/a.c", "#include <stdint.h>\n#include <sodium.h>\n#include <msgpack.h>\n")
+    only(includes.check(root), "src/core/state/a.c:3", "msgpack.h")
 
 
 @case
 def include_of_a_clock_in_a_pure_folder(root):
-    plant(root, "src/gossip/a.c", "#include <time.h>\n")
+    plant(root, "src/core/gossip/a.c", "#include <time.h>\n")
     plant(root, "src/daemon/a.c", "#include <time.h>\n#include <sys/socket.h>\n")
-    only(includes.check(root), "src/gossip/a.c:1", "time.h")
+    only(includes.check(root), "src/core/gossip/a.c:1", "time.h")
 
 
 @case
@@ -147,45 +147,45 @@ def include_in_no_layer(root):
 
 @case
 def include_that_climbs_within_a_folder(root):
-    plant(root, "src/control/placement/place.h", '#include "control/catalog/catalog.h"\n')
-    plant(root, "src/control/catalog/catalog.h", "")
-    plant(root, "src/control/control_internal.h", '#include "control/placement/place.h"\n')
-    plant(root, "src/control/requests/a.c", '#include "control/control_internal.h"\n')
+    plant(root, "src/core/control/placement/place.h", '#include "core/control/catalog/catalog.h"\n')
+    plant(root, "src/core/control/catalog/catalog.h", "")
+    plant(root, "src/core/control/control_internal.h", '#include "core/control/placement/place.h"\n')
+    plant(root, "src/core/control/requests/a.c", '#include "core/control/control_internal.h"\n')
     assert includes.check(root) == []
-    plant(root, "src/control/catalog/a.c", '#include "control/placement/place.h"\n')
-    only(includes.check(root), "src/control/catalog/a.c:1", "order of parts")
-    plant(root, "src/control/catalog/a.c", "")
-    plant(root, "src/control/new/a.c", "")
-    only(includes.check(root), "src/control/new/a.c:1", "PARTS")
+    plant(root, "src/core/control/catalog/a.c", '#include "core/control/placement/place.h"\n')
+    only(includes.check(root), "src/core/control/catalog/a.c:1", "order of parts")
+    plant(root, "src/core/control/catalog/a.c", "")
+    plant(root, "src/core/control/new/a.c", "")
+    only(includes.check(root), "src/core/control/new/a.c:1", "PARTS")
 
 
 @case
 def header_with_the_name_of_another(root):
-    plant(root, "src/base/queue.h", "")
+    plant(root, "src/lib/base/queue.h", "")
     plant(root, "src/daemon/queue.c", "")
     assert includes.check(root) == []
     plant(root, "src/daemon/queue.h", "")
-    only(includes.check(root), "src/daemon/queue.h:1", "src/base/queue.h")
+    only(includes.check(root), "src/daemon/queue.h:1", "src/lib/base/queue.h")
 
 
 @case
 def include_downwards_is_right(root):
-    plant(root, "src/base/ulid.h", "#include <stdint.h>\n")
-    plant(root, "src/peer/a.c", '#include "base/ulid.h"\n#include "wire/gen/member.h"\n#include <uthash.h>\n')
+    plant(root, "src/lib/base/ulid.h", "#include <stdint.h>\n")
+    plant(root, "src/core/peer/a.c", '#include "lib/base/ulid.h"\n#include "core/wire/gen/member.h"\n#include <uthash.h>\n')
     assert includes.check(root) == []
 
 
 @case
 def what_differs_from_run_to_run(root):
-    plant(root, "src/gossip/a.c", '/* a double\n miss */\nint f(void); // float\nstatic const char s[] = "float";\n')
+    plant(root, "src/core/gossip/a.c", '/* a double\n miss */\nint f(void); // float\nstatic const char s[] = "float";\n')
     plant(root, "src/daemon/a.c", "double f(void);\n")
     assert determinism.check(root) == []
-    plant(root, "src/gossip/a.c", "int i;\ndouble f(void);\n")
-    only(determinism.check(root), "src/gossip/a.c:2", "integers")
-    plant(root, "src/gossip/a.c", "HASH_ITER(hh, all, one, next)\n")
-    only(determinism.check(root), "src/gossip/a.c:1", "hash table")
-    plant(root, "src/gossip/a.c", 'buf_printf(out, "at %p", here);\n')
-    only(determinism.check(root), "src/gossip/a.c:1", "address")
+    plant(root, "src/core/gossip/a.c", "int i;\ndouble f(void);\n")
+    only(determinism.check(root), "src/core/gossip/a.c:2", "integers")
+    plant(root, "src/core/gossip/a.c", "HASH_ITER(hh, all, one, next)\n")
+    only(determinism.check(root), "src/core/gossip/a.c:1", "hash table")
+    plant(root, "src/core/gossip/a.c", 'buf_printf(out, "at %p", here);\n')
+    only(determinism.check(root), "src/core/gossip/a.c:1", "address")
 
 
 def archive(root, text):
@@ -198,14 +198,14 @@ def archive(root, text):
 @case
 def symbol_not_allowed(root):
     path = archive(root, "int socket(int, int, int);\nint f(void);\nint f(void) { return socket(1, 1, 0); }\n")
-    only(symbols.check({"gossip": path}, {}), "src/gossip", "socket")
+    only(symbols.check({"core/gossip": path}, {}), "src/core/gossip", "socket")
 
 
 @case
 def symbol_allowed_to_another_folder(root):
     path = archive(root, "char *getenv(const char *);\nchar *f(void);\nchar *f(void) { return getenv(\"A\"); }\n")
     entries = symbols.allowed("getenv base reads nothing\n")
-    only(symbols.check({"gossip": path}, entries), "src/gossip", "getenv")
+    only(symbols.check({"core/gossip": path}, entries), "src/core/gossip", "getenv")
     assert symbols.check({"base": path}, entries) == []
 
 
@@ -236,24 +236,24 @@ def function(lines):
 
 @case
 def function_too_long(root):
-    plant(root, "src/base/a.c", function(80) + "\nstatic " + function(81))
-    only(functions.check(root, ""), "src/base/a.c:82", "81 lines")
+    plant(root, "src/lib/base/a.c", function(80) + "\nstatic " + function(81))
+    only(functions.check(root, ""), "src/lib/base/a.c:82", "81 lines")
 
 
 @case
 def process_created_elsewhere(root):
-    plant(root, "src/os/a.c", '/* fork()\n */ char *s = "fork()";\nint a = spawn_fork(0);\n')
+    plant(root, "src/lib/os/a.c", '/* fork()\n */ char *s = "fork()";\nint a = spawn_fork(0);\n')
     assert processes.check(root, {}) == []
-    only(processes.check(root, {"src/os/a.c": "why"}), "src/os/a.c", "remove it")
-    plant(root, "src/os/a.c", "/*\n */\nint a = fork();\n")
-    only(processes.check(root, {}), "src/os/a.c:3", "fork()")
-    assert processes.check(root, {"src/os/a.c": "why"}) == []
+    only(processes.check(root, {"src/lib/os/a.c": "why"}), "src/lib/os/a.c", "remove it")
+    plant(root, "src/lib/os/a.c", "/*\n */\nint a = fork();\n")
+    only(processes.check(root, {}), "src/lib/os/a.c:3", "fork()")
+    assert processes.check(root, {"src/lib/os/a.c": "why"}) == []
 
 
 @case
 def logic_in_a_program(root):
     path = "src/cmd/kith/a.c"
-    plant(root, "src/os/a.c", "int a = socket(0);\n")
+    plant(root, "src/lib/os/a.c", "int a = socket(0);\n")
     plant(root, path, '/* socket() */ char *s = "mdb_get()";\nint a = io->send(0) + bus_send(0);\n')
     assert programs.check(root, {}, 2) == []
     only(programs.check(root, {}, 1), "src/cmd has 2 lines")
@@ -267,10 +267,10 @@ def logic_in_a_program(root):
 
 @case
 def file_too_long(root):
-    plant(root, "src/base/a.c", "int a;\n" * 1000)
+    plant(root, "src/lib/base/a.c", "int a;\n" * 1000)
     assert functions.long_files(root) == []
-    plant(root, "src/base/a.c", "int a;\n" * 1001)
-    only(functions.long_files(root), "src/base/a.c", "1001 lines")
+    plant(root, "src/lib/base/a.c", "int a;\n" * 1001)
+    only(functions.long_files(root), "src/lib/base/a.c", "1001 lines")
     assert functions.check(root, "") == []
 
 
@@ -282,19 +282,19 @@ def function_in_python_too_long(root):
 
 @case
 def function_ratchet_only_shrinks(root):
-    plant(root, "src/base/a.c", function(90))
-    assert functions.check(root, "src/base/a.c f 90\n") == []
-    only(functions.check(root, "src/base/a.c f 85\n"), "grew from 85 to 90")
-    only(functions.check(root, "src/base/a.c f 95\n"), "90 lines now")
-    plant(root, "src/base/a.c", function(70))
-    only(functions.check(root, "src/base/a.c f 90\n"), "take it out")
+    plant(root, "src/lib/base/a.c", function(90))
+    assert functions.check(root, "src/lib/base/a.c f 90\n") == []
+    only(functions.check(root, "src/lib/base/a.c f 85\n"), "grew from 85 to 90")
+    only(functions.check(root, "src/lib/base/a.c f 95\n"), "90 lines now")
+    plant(root, "src/lib/base/a.c", function(70))
+    only(functions.check(root, "src/lib/base/a.c f 90\n"), "take it out")
 
 
 @case
 def format_wrong(root):
     shutil.copy(os.path.join(layers.ROOT, ".clang-format"), root)
-    good = plant(root, "src/base/good.c", "int f(void)\n{\n    return 1;\n}\n")
-    bad = plant(root, "src/base/bad.c", "int f(void) { return 1; }\n")
+    good = plant(root, "src/lib/base/good.c", "int f(void)\n{\n    return 1;\n}\n")
+    bad = plant(root, "src/lib/base/bad.c", "int f(void) { return 1; }\n")
     command = [os.path.join(layers.ROOT, "scripts/format"), "--check"]
     assert subprocess.run([*command, good], capture_output=True, check=False).returncode == 0
     done = subprocess.run([*command, good, bad], capture_output=True, check=False)
@@ -303,17 +303,17 @@ def format_wrong(root):
 
 @case
 def comment_too_wide(root):
-    plant(root, "src/base/a.c", f'/* {"a" * 114} */\nconst char *s = "/* {"b" * 120} */";\n')
+    plant(root, "src/lib/base/a.c", f'/* {"a" * 114} */\nconst char *s = "/* {"b" * 120} */";\n')
     assert list(formatting.check(root)) == []
-    plant(root, "src/base/a.c", f'int a;\n/* {"a" * 115} */\n')
-    only(list(formatting.check(root)), "src/base/a.c:2", "121 columns")
+    plant(root, "src/lib/base/a.c", f'int a;\n/* {"a" * 115} */\n')
+    only(list(formatting.check(root)), "src/lib/base/a.c:2", "121 columns")
 
 
 @case
 def document_names_a_missing_file(root):
-    plant(root, "src/base/a.c", "")
-    plant(root, "README.md", "See `src/base/a.c`, `src/base/b.c` and `src/FOLDER/MODULE.c`.\n")
-    only(docs.check(root), "README.md:1", "src/base/b.c")
+    plant(root, "src/lib/base/a.c", "")
+    plant(root, "README.md", "See `src/lib/base/a.c`, `src/lib/base/b.c` and `src/FOLDER/MODULE.c`.\n")
+    only(docs.check(root), "README.md:1", "src/lib/base/b.c")
 
 
 @case
@@ -344,15 +344,15 @@ def document_names_a_missing_flag(root):
 
 @case
 def document_names_a_missing_function(root):
-    plant(root, "src/base/a.c", "int there(void);\n")
+    plant(root, "src/lib/base/a.c", "int there(void);\n")
     plant(root, "README.md", "`there()` does it, `gone()` does not.\n")
     only(docs.check(root), "README.md:1", "gone()")
 
 
 @case
 def comment_names_a_missing_file(root):
-    plant(root, "src/base/a.c", "/* See a.c, NAME.h\n * and b.h. */\n#include <linux/magic.h>\n")
-    only(docs.check(root), "src/base/a.c:2", "b.h")
+    plant(root, "src/lib/base/a.c", "/* See a.c, NAME.h\n * and b.h. */\n#include <linux/magic.h>\n")
+    only(docs.check(root), "src/lib/base/a.c:2", "b.h")
 
 
 @case
@@ -360,8 +360,8 @@ def document_with_another_table_of_layers(root):
     table = "".join(f"| {layer} | src/{folder} | x |\n" for folder, layer in layers.LAYERS.items())
     plant(root, "docs/architecture.md", table)
     assert docs.check(root) == []
-    plant(root, "docs/architecture.md", table.replace("| 3 | src/state", "| 4 | src/state"))
-    only(docs.check(root), "src/state", "layer 4")
+    plant(root, "docs/architecture.md", table.replace("| 3 | src/core/state", "| 4 | src/core/state"))
+    only(docs.check(root), "src/core/state", "layer 4")
 
 
 @case
@@ -428,11 +428,11 @@ int f(int n)
 
 @case
 def export_that_nobody_uses(root):
-    plant(root, "src/base/a.h", "/* gone() was here */\nint a_one(int x); /* for b.c */\nint a_two(void);\nstruct a *a_three(void);\n")
-    plant(root, "src/base/a.c", "int a_one(int x)\n{\n    return a_two() + x;\n}\n\nstruct a *a_three(void)\n{\n}\n")
-    plant(root, "src/base/b.c", "void b(void)\n{\n    a_one(1);\n}\n")
-    plant(root, "test/unit/base/test_a.c", "    assert_non_null(a_three());\n")
-    only(exports.check(root), "src/base/a.h:3", "a_two")
+    plant(root, "src/lib/base/a.h", "/* gone() was here */\nint a_one(int x); /* for b.c */\nint a_two(void);\nstruct a *a_three(void);\n")
+    plant(root, "src/lib/base/a.c", "int a_one(int x)\n{\n    return a_two() + x;\n}\n\nstruct a *a_three(void)\n{\n}\n")
+    plant(root, "src/lib/base/b.c", "void b(void)\n{\n    a_one(1);\n}\n")
+    plant(root, "test/unit/lib/base/test_a.c", "    assert_non_null(a_three());\n")
+    only(exports.check(root), "src/lib/base/a.h:3", "a_two")
 
 
 ROUTE = '''[[route]]
@@ -484,24 +484,24 @@ def malformed_openapi_document(root):
 @case
 def clang_tidy_finds_a_fault(root):
     shutil.copy(os.path.join(layers.ROOT, ".clang-tidy"), root)
-    plant(root, "src/base/a.c", FAULTY)
-    plant(root, "compile_commands.json", f'[{{"directory": "{root}", "file": "src/base/a.c", "command": "cc -c src/base/a.c"}}]')
-    assert "clang-analyzer" in dict(static.tidy(root, root, ["src/base/a.c"]))["src/base/a.c"]
+    plant(root, "src/lib/base/a.c", FAULTY)
+    plant(root, "compile_commands.json", f'[{{"directory": "{root}", "file": "src/lib/base/a.c", "command": "cc -c src/lib/base/a.c"}}]')
+    assert "clang-analyzer" in dict(static.tidy(root, root, ["src/lib/base/a.c"]))["src/lib/base/a.c"]
 
 
 @case
 def what_was_changed_lately_is_looked_at(root):
-    plant(root, "src/base/a.c", FAULTY)
+    plant(root, "src/lib/base/a.c", FAULTY)
     for command in (["init", "-q"], ["add", "-A"], ["-c", "user.name=a", "-c", "user.email=a@example.com", "commit", "-qm", "A"]):
         subprocess.run(["git", "-C", root, *command], check=True)
-    assert "src/base/a.c" in static.recent(root)
-    assert "src/base/b.c" not in static.recent(root)
+    assert "src/lib/base/a.c" in static.recent(root)
+    assert "src/lib/base/b.c" not in static.recent(root)
 
 
 @case
 def cppcheck_finds_a_fault(root):
-    plant(root, "src/base/a.c", FAULTY)
-    assert "arrayIndexOutOfBounds" in static.cppcheck(root, root, ["src/base/a.c"])
+    plant(root, "src/lib/base/a.c", FAULTY)
+    assert "arrayIndexOutOfBounds" in static.cppcheck(root, root, ["src/lib/base/a.c"])
 
 
 @case
@@ -519,14 +519,14 @@ def new_text_in_the_old_vocabulary(_root):
 @case
 def text_that_users_read(root):
     plant(root, "docs/a.md", "# A title\n\n[here](#a-title), and `folder` as code.\n")
-    plant(root, "src/base/a.c", '/* a "quoted folder" */ const char *key = "folder";\n')
+    plant(root, "src/lib/base/a.c", '/* a "quoted folder" */ const char *key = "folder";\n')
     assert user_text.check(root) == []
     for text, problem in (("[there](a.md#other)", "#other"), ("The folder.", "directory"), ("word " * 25, "125 columns")):
         plant(root, "docs/b.md", text + "\n")
         only(user_text.check(root), "docs/b.md:1", problem)
     plant(root, "docs/b.md", "")
-    plant(root, "src/base/a.c", 'const char *why = "no such folder";\n')
-    only(user_text.check(root), "src/base/a.c:1", "directory")
+    plant(root, "src/lib/base/a.c", 'const char *why = "no such folder";\n')
+    only(user_text.check(root), "src/lib/base/a.c:1", "directory")
 
 
 def main():

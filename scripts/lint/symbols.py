@@ -17,7 +17,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import layers
 
 LIST = "scripts/lint/allowed-symbols.txt"
-THREADED = ["api/consul", "api/dns", "api/v1", "daemon", "http", "os", "runtime", "store"]
+THREADED = ["api/consul", "api/dns", "api/v1", "daemon", "api/http", "lib/os", "workload/runtime", "daemon/store"]
 OF_THE_PROCESS = {"chdir", "chroot", "clearenv", "fchdir", "putenv", "setenv", "setlocale", "umask", "unsetenv"}
 IN_A_CHILD = {("spawn.c.o", "chdir")}  # called between fork() and exec(), where there is one thread
 
@@ -77,7 +77,7 @@ def check_threaded(archives):
 def release_archives(root, folders):
     """Builds these folders' archives of the release: {folder: path}."""
     there = [f for f in sorted(folders) if os.path.exists(os.path.join(root, "src", f, "meson.build"))]
-    names = {folder: f"src/{folder}/libkith_{folder.replace('/', '_')}.a" for folder in there}
+    names = {folder: f"src/{folder}/libkith_{layers.short_name(folder).replace('/', '_')}.a" for folder in there}
     subprocess.run([os.path.join(root, "scripts/build"), *names.values()], check=True)
     return {folder: os.path.join(root, "build", name) for folder, name in names.items()}
 

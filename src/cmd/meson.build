@@ -19,7 +19,7 @@ programs += {'kith-image': {
 }}
 programs += {'kith-backup': {
     'sources': files('kith-backup/main.c'),
-    'deps': [kith_backup_dep, version_dep],
+    'deps': [kith_storage_dep, version_dep],
     'install': get_option('libexecdir') / 'kith',
 }}
 programs += {'kith-init': {
@@ -102,7 +102,7 @@ kith_files = files(
     'kith/verbs_trust.c',
     'kith/verbs_volume.c',
 )
-kith_deps = [kith_admin_dep, kith_bus_dep, kith_client_dep, kith_compose_dep, kith_connection_dep, kith_control_dep, kith_deploy_dep, kith_image_dep, kith_metrics_forecast_dep, kith_oidc_dep, kith_profiler_show_dep, kith_remote_dep, kith_runtime_dep, kith_spec_dep, kith_view_dep, kith_store_dep, version_dep, curl_header, jansson, sodium, zstd]
+kith_deps = [kith_admin_dep, kith_bus_dep, kith_client_dep, kith_compose_dep, kith_connection_dep, kith_control_dep, kith_deploy_dep, kith_image_dep, kith_metrics_forecast_dep, kith_api_oidc_dep, kith_profiler_show_dep, kith_remote_dep, kith_runtime_dep, kith_spec_dep, kith_view_dep, kith_store_dep, version_dep, curl_header, jansson, sodium, zstd]
 kith_parts = static_library('kith_parts', kith_files, include_directories: kith_inc, implicit_include_directories: false,
                             c_args: system_args, dependencies: kith_deps)
 kith_parts_dep = declare_dependency(link_with: kith_parts, dependencies: kith_deps)
@@ -138,25 +138,25 @@ programs += {'kith-sim': {
     'deps': [kith_sim_dep, source_root_dep],
 }}
 
-# What of it has faults to plant: every file that says PLANTED (src/base/plant.h).
+# What of it has faults to plant: every file that says PLANTED (src/lib/base/plant.h).
 planted = files(
-    '../control/catalog/voters.c',
-    '../control/commands/draft.c',
-    '../control/host/host.c',
-    '../control/host/host_order.c',
-    '../control/host/lease.c',
-    '../control/host/lifecycle.c',
-    '../control/host/ports.c',
-    '../control/host/rolling.c',
-    '../control/kv/control_keys.c',
-    '../control/kv/renewals.c',
-    '../control/placement/place.c',
-    '../control/placement/rank.c',
-    '../control/placement/runs.c',
-    '../gossip/membership/first_start.c',
-    '../gossip/membership/gossip_request.c',
-    '../gossip/membership/tombstone_gc.c',
-    '../state/state.c',
+    '../core/control/catalog/voters.c',
+    '../core/control/commands/draft.c',
+    '../core/control/host/host.c',
+    '../core/control/host/host_order.c',
+    '../core/control/host/lease.c',
+    '../core/control/host/lifecycle.c',
+    '../core/control/host/ports.c',
+    '../core/control/host/rolling.c',
+    '../core/control/kv/control_keys.c',
+    '../core/control/kv/renewals.c',
+    '../core/control/placement/place.c',
+    '../core/control/placement/rank.c',
+    '../core/control/placement/runs.c',
+    '../core/gossip/membership/first_start.c',
+    '../core/gossip/membership/gossip_request.c',
+    '../core/gossip/membership/tombstone_gc.c',
+    '../core/state/state.c',
 )
 
 programs += {'kithd': {
@@ -168,6 +168,6 @@ programs += {'kithd': {
         'kithd/kithd_pages.c',
         'kithd/kithd_start.c',
     ),
-    'deps': [kith_api_consul_dep, kith_api_v1_dep, kith_api_ui_dep, kith_http_dep, kith_api_dns_dep, kith_daemon_dep, kith_spec_dep, kith_store_dep, kith_pki_dep, kith_auth_dep, kith_audit_dep, version_dep],
+    'deps': [kith_api_consul_dep, kith_api_v1_dep, kith_api_ui_dep, kith_api_http_dep, kith_api_dns_dep, kith_daemon_dep, kith_spec_dep, kith_store_dep, kith_pki_dep, kith_auth_dep, kith_audit_dep, version_dep],
     'install': get_option('sbindir'),
 }}

@@ -1,5 +1,5 @@
 #include "daemon/actor_message.h"
-#include "base/mem.h"
+#include "lib/base/mem.h"
 #include <assert.h>
 
 struct job *job_new(const struct effect *e)

@@ -7,8 +7,8 @@
  * The receiver owns a message. Messages are lost if they are still in a socket when its reader exits. So actors read
  * until they receive the order to exit, and the loop reads until all actors have exited.
  */
-#include "wire/effect.h"
-#include "wire/event.h"
+#include "core/wire/effect.h"
+#include "core/wire/event.h"
 #include <czmq.h>
 
 /* Effects for one actor: a copy of what the machine asked for. */

@@ -1,8 +1,8 @@
 #include "daemon/archivist.h"
-#include "audit/audit_head.h"
+#include "core/audit/audit_head.h"
 #include "daemon/actor_message.h"
-#include "os/clock.h"
-#include "store/audit_files.h"
+#include "daemon/store/audit_files.h"
+#include "lib/os/clock.h"
 
 static void add(struct report *r, const char *directory, const struct effect_audit *e)
 {

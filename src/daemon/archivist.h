@@ -1,8 +1,8 @@
 #ifndef KITH_SHELL_ARCHIVIST_H
 #define KITH_SHELL_ARCHIVIST_H
 /*
- * The thread that writes and reads the files of the audit log (store/audit_files.h). No change waits for it: a line is
- * safe once it is in the registry.
+ * The thread that writes and reads the files of the audit log (daemon/store/audit_files.h). No change waits for it: a
+ * line is safe once it is in the registry.
  *
  * Takes jobs (actor_message.h): EFFECT_AUDIT. Sends reports: EVENT_AUDITED, one for each.
  */

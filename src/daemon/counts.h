@@ -4,10 +4,10 @@
  * The shell's counters, as named numbers for `kith info`: queues by lane (lane.NAME.queued and so on), connections and
  * refused handshakes (shell.*), and syncs and disk space of the registry (store.*).
  */
-#include "base/arena.h"
+#include "core/wire/effect.h"
 #include "daemon/net/transport.h"
-#include "store/store.h"
-#include "wire/effect.h"
+#include "daemon/store/store.h"
+#include "lib/base/arena.h"
 
 /* Lists and names in mem. `store` may be NULL: then its counters are omitted. */
 void counts_take(struct event_counted *ret, const struct transport *t, const struct store *store,

@@ -1,6 +1,6 @@
 #include "daemon/lineage.h"
 
-#include "runtime/rundir.h"
+#include "workload/runtime/rundir.h"
 
 #include <dirent.h>
 #include <errno.h>

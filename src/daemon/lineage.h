@@ -2,11 +2,12 @@
 #define KITH_SHELL_LINEAGE_H
 /*
  * Identifies the data in a slot's directory, DATA/data/SERVICE/SLOT. The file .SLOT.lineage next to it holds the
- * lineage (control/placement/hold.h). A directory that is replaced is renamed to SLOT.old-LINEAGE. The rename comes
- * before the file is written, so an interrupted replacement is repeated, and no directory is ever mistaken for another.
+ * lineage (core/control/placement/hold.h). A directory that is replaced is renamed to SLOT.old-LINEAGE. The rename
+ * comes before the file is written, so an interrupted replacement is repeated, and no directory is ever mistaken for
+ * another.
  */
-#include "base/buf.h"
-#include "base/ulid.h"
+#include "lib/base/buf.h"
+#include "lib/base/ulid.h"
 
 struct lineage_want {
     struct ulid instance; /* that is to start */

@@ -1,6 +1,6 @@
 #include "daemon/log_throttle.h"
-#include "base/mem.h"
-#include "base/tree.h"
+#include "lib/base/mem.h"
+#include "lib/base/tree.h"
 #include <stdio.h>
 #include <string.h>
 

@@ -7,8 +7,8 @@
  * The table is bounded. When it is full, new pairs share one extra entry, "others". So a thousand addresses at the same
  * time cost no memory and one line an hour.
  */
-#include "base/bytes.h"
-#include "base/time.h"
+#include "lib/base/bytes.h"
+#include "lib/base/time.h"
 
 #define HOURLY_MAX        512 /* pairs remembered: more than a person reads, 40 KiB */
 #define HOURLY_PERIOD_US  KITH_HOUR

@@ -1,6 +1,6 @@
 #include "daemon/loop.h"
 
-#include "base/bytes.h"
+#include "core/peer/peer.h"
 #include "daemon/acme/acme_actor.h"
 #include "daemon/actor_message.h"
 #include "daemon/alerts/alert_sender.h"
@@ -15,11 +15,11 @@
 #include "daemon/telemetry/telemetry.h"
 #include "daemon/text_pages.h"
 #include "daemon/writer.h"
-#include "os/clock.h"
-#include "os/file.h"
-#include "os/log.h"
-#include "peer/peer.h"
-#include "runtime/resolv_conf.h"
+#include "lib/base/bytes.h"
+#include "lib/os/clock.h"
+#include "lib/os/file.h"
+#include "lib/os/log.h"
+#include "workload/runtime/resolv_conf.h"
 
 #include <malloc.h>
 #include <signal.h>

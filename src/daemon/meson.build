@@ -108,7 +108,7 @@ kith_daemon_sources = files(
 kith_daemon_deps = [
     kith_audit_dep, kith_base_dep, kith_calendar_dep, kith_control_dep, kith_mesh_dep, kith_metrics_forecast_dep,
     kith_metrics_store_dep, kith_os_dep, kith_peer_dep, kith_pki_dep, kith_runtime_dep, kith_store_dep,
-    kith_query_dep, kith_view_dep, kith_wire_dep, czmq, gnutls, sodium, threads, zmq,
+    kith_api_query_dep, kith_view_dep, kith_wire_dep, czmq, gnutls, sodium, threads, zmq,
 ]
 kith_daemon = static_library(
     'kith_daemon',

@@ -1,5 +1,5 @@
 #include "daemon/pollset.h"
-#include "os/clock.h"
+#include "lib/os/clock.h"
 #include <assert.h>
 #include <errno.h>
 #include <sys/epoll.h>

@@ -10,7 +10,7 @@
  *
  * Single-threaded. It allocates nothing.
  */
-#include "base/time.h"
+#include "lib/base/time.h"
 #include <bsd/sys/queue.h>
 #include <stdbool.h>
 #include <zmq.h>

@@ -1,5 +1,5 @@
 #include "daemon/shell_host.h"
-#include "runtime/cgroup.h"
+#include "workload/runtime/cgroup.h"
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <ifaddrs.h>

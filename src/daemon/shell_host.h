@@ -5,8 +5,8 @@
  * limits of an enclosing container or systemd unit cap the capacity, because they also apply to everything that kithd
  * starts.
  */
-#include "base/arena.h"
-#include "wire/event.h"
+#include "core/wire/event.h"
+#include "lib/base/arena.h"
 
 struct resources shell_host_capacity(const char *data_dir); /* what cannot be found out is 0 */
 

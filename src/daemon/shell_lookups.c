@@ -1,7 +1,7 @@
 #include "daemon/shell_lookups.h"
-#include "base/mem.h"
 #include "daemon/actor_message.h"
-#include "os/log.h"
+#include "lib/base/mem.h"
+#include "lib/os/log.h"
 #include <string.h>
 
 struct lookups {

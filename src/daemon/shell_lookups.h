@@ -1,8 +1,8 @@
 #ifndef KITH_SHELL_LOOKUPS_H
 #define KITH_SHELL_LOOKUPS_H
 /*
- * The thread that writes the lookup file (store/lookup_file.h). It is separate from the store's thread, so a slow fsync
- * never delays what applications read.
+ * The thread that writes the lookup file (daemon/store/lookup_file.h). It is separate from the store's thread, so a
+ * slow fsync never delays what applications read.
  *
  * It can forward each written update, whole and in order, to another thread (HTTP), which then knows what changed and
  * finds it in the file. An update that could not be written is not forwarded; the complete state is sent again instead.
@@ -10,8 +10,8 @@
  * Takes jobs (actor_message.h): EFFECT_LOOKUP. Sends reports: EVENT_LOOKUP_FAILED, once until the complete state is
  * sent again. Updates in between are dropped, and the age that readers see grows.
  */
-#include "store/lookup_file.h"
-#include "wire/effect.h"
+#include "core/wire/effect.h"
+#include "daemon/store/lookup_file.h"
 #include <czmq.h>
 #include <stdatomic.h>
 

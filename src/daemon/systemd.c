@@ -1,7 +1,7 @@
 #include "daemon/systemd.h"
 
-#include "os/log.h"
-#include "os/spawn.h"
+#include "lib/os/log.h"
+#include "lib/os/spawn.h"
 
 #include <errno.h>
 #include <stddef.h>

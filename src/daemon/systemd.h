@@ -1,7 +1,7 @@
 #ifndef KITH_DAEMON_SYSTEMD_H
 #define KITH_DAEMON_SYSTEMD_H
 /* The daemon's interface to systemd. */
-#include "base/time.h"
+#include "lib/base/time.h"
 
 #include <stdbool.h>
 

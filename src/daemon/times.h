@@ -1,8 +1,8 @@
 #ifndef KITH_HTTP_TIMES_H
 #define KITH_HTTP_TIMES_H
 /* Request durations, in the buckets that /metrics shows. A zeroed struct is valid and empty. */
-#include "base/buf.h"
-#include "base/time.h"
+#include "lib/base/buf.h"
+#include "lib/base/time.h"
 
 #define TIMES_BUCKETS 14
 

@@ -1,8 +1,8 @@
 #include "daemon/writer.h"
-#include "base/mem.h"
 #include "daemon/actor_message.h"
-#include "os/clock.h"
-#include "os/log.h"
+#include "lib/base/mem.h"
+#include "lib/os/clock.h"
+#include "lib/os/log.h"
 #include <sys/stat.h>
 
 #define BATCH_MAX   256            /* jobs in one commit: what came later waits for the next */

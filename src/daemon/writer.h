@@ -14,7 +14,7 @@
  * The batches that it sent before it learned of the failure are dropped here: writer_resume() marks the position in the
  * queue from which batches are valid again.
  */
-#include "store/store.h"
+#include "daemon/store/store.h"
 #include <czmq.h>
 
 zactor_t *writer_new(struct store *store); /* uses it until the actor has ended */

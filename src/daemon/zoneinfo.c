@@ -1,5 +1,5 @@
 #include "daemon/zoneinfo.h"
-#include "calendar/tz.h"
+#include "lib/calendar/tz.h"
 #include <fcntl.h>
 #include <unistd.h>
 

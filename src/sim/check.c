@@ -1,15 +1,15 @@
 #include "sim/check.h"
 
-#include "base/hlc.h"
-#include "base/mem.h"
-#include "base/tree.h"
-#include "control/kv/paxos/acceptor.h"
-#include "gossip/membership/rejoin.h"
+#include "core/control/kv/paxos/acceptor.h"
+#include "core/gossip/membership/rejoin.h"
+#include "core/state/members.h"
+#include "core/state/merge.h"
+#include "core/state/state.h"
+#include "lib/base/hlc.h"
+#include "lib/base/mem.h"
+#include "lib/base/tree.h"
 #include "sim/sim_view.h"
 #include "sim/site.h"
-#include "state/members.h"
-#include "state/merge.h"
-#include "state/state.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -438,7 +438,7 @@ static void check_start(struct check *c, uint32_t host, kith_time now_us, kith_t
 }
 
 /* What a proposer has on its disk of a decision, and a later one may have to finish: others may then hold it as rows of
- * the first (src/control/kv/paxos/acceptor.h). */
+ * the first (src/core/control/kv/paxos/acceptor.h). */
 static void check_held(struct check *c, uint32_t host, kith_time now_us,
                        const struct store_write *w, uint64_t token)
 {

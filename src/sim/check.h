@@ -17,9 +17,9 @@
  * be older than the newest version that was ever on a disk, except for what a host wrote before it was forgotten and
  * started again.
  */
+#include "core/state/members.h"
+#include "core/wire/effect.h"
 #include "sim/disk.h"
-#include "state/members.h"
-#include "wire/effect.h"
 
 #define CHECK_VIOLATIONS_MAX 16
 

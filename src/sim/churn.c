@@ -1,10 +1,10 @@
 #include "sim/churn.h"
 
-#include "base/mem.h"
+#include "core/state/votes.h"
+#include "lib/base/mem.h"
 #include "sim/churn_check.h"
 #include "sim/churn_clients.h"
 #include "sim/sim_load.h"
-#include "state/votes.h"
 
 #include <stdio.h>
 

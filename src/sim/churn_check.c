@@ -1,14 +1,14 @@
 #include "sim/churn_check.h"
 
-#include "base/mem.h"
-#include "base/tree.h"
-#include "control/kv/paxos/acceptor.h"
+#include "core/control/kv/paxos/acceptor.h"
+#include "core/state/hash.h"
+#include "core/state/journal.h"
+#include "core/state/merge.h"
+#include "core/state/votes.h"
+#include "core/wire/print.h"
+#include "lib/base/mem.h"
+#include "lib/base/tree.h"
 #include "sim/churn.h"
-#include "state/hash.h"
-#include "state/journal.h"
-#include "state/merge.h"
-#include "state/votes.h"
-#include "wire/print.h"
 
 #include <string.h>
 

@@ -1,9 +1,9 @@
 #include "sim/churn_clients.h"
 
-#include "base/mem.h"
+#include "core/wire/frame.h"
+#include "lib/base/mem.h"
 #include "sim/churn.h"
 #include "sim/churn_check.h"
-#include "wire/frame.h"
 
 #include <string.h>
 

@@ -1,7 +1,7 @@
 #include "sim/disk.h"
 
-#include "base/mem.h"
-#include "base/tree.h"
+#include "lib/base/mem.h"
+#include "lib/base/tree.h"
 
 #include <assert.h>
 #include <string.h>

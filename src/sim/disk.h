@@ -4,11 +4,11 @@
  * A host's durable storage: what the store would hold after a crash. Batches are applied whole and
  * in order, as LMDB's transactions are; a batch takes time, and until it is done it may be lost.
  */
-#include "base/rng.h"
+#include "core/wire/effect.h"
+#include "core/wire/event.h"
+#include "lib/base/rng.h"
 #include "sim/faults.h"
 #include "sim/sim_queue.h"
-#include "wire/effect.h"
-#include "wire/event.h"
 
 struct disk;
 

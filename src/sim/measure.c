@@ -1,11 +1,11 @@
 #include "sim/measure.h"
 
-#include "base/mem.h"
+#include "core/wire/frame.h"
+#include "core/wire/gen/service.h"
+#include "core/wire/gen/state.h"
+#include "core/wire/gen/topic.h"
+#include "lib/base/mem.h"
 #include "sim/measure_internal.h"
-#include "wire/frame.h"
-#include "wire/gen/service.h"
-#include "wire/gen/state.h"
-#include "wire/gen/topic.h"
 
 #include <string.h>
 

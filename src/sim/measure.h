@@ -35,9 +35,9 @@
  * - connections: the maximum at any moment, outgoing and incoming. connections_worst_*: those of the peer that had
  *   most, at that moment, by socket and by the side that opened them.
  */
+#include "core/state/loads.h"
+#include "core/state/members.h"
 #include "sim/net.h"
-#include "state/loads.h"
-#include "state/members.h"
 
 #define MEASURE_LOADS_EVERY (3 * KITH_SEC)
 /* Each peer looks at so many others: beyond it at every second one, at every third, each at others. */

@@ -1,7 +1,7 @@
 #ifndef KITH_SIM_MEASURE_INTERNAL_H
 #define KITH_SIM_MEASURE_INTERNAL_H
 /* What measure.c gathers and measure_result.c reads. */
-#include "base/tree.h"
+#include "lib/base/tree.h"
 #include "sim/measure.h"
 #include "sim/spread.h"
 

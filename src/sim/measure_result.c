@@ -1,8 +1,8 @@
-#include "base/buf.h"
-#include "base/mem.h"
+#include "core/wire/frame.h"
+#include "lib/base/buf.h"
+#include "lib/base/mem.h"
 #include "sim/measure.h"
 #include "sim/measure_internal.h"
-#include "wire/frame.h"
 
 #include <stdlib.h>
 

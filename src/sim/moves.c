@@ -1,7 +1,7 @@
 #include "sim/moves.h"
 
-#include "base/buf.h"
-#include "state/hash.h"
+#include "core/state/hash.h"
+#include "lib/base/buf.h"
 
 #include <string.h>
 

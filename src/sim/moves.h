@@ -6,11 +6,11 @@
  * the other host still responds is checked at the end of a pass. One in MOVES_FAIL fails regardless of the hosts, as
  * with a full disk.
  */
-#include "base/rng.h"
+#include "core/wire/event.h"
+#include "lib/base/rng.h"
 #include "sim/net.h"
 #include "sim/sim_data_dirs.h"
 #include "sim/sim_queue.h"
-#include "wire/event.h"
 
 #define MOVES_RATE (UINT64_C(64) << 20) /* bytes a second */
 #define MOVES_FAIL 30

@@ -1,9 +1,9 @@
 #include "sim/net.h"
 
-#include "base/mem.h"
-#include "base/tree.h"
+#include "core/state/hash.h"
+#include "lib/base/mem.h"
+#include "lib/base/tree.h"
 #include "sim/measure.h"
-#include "state/hash.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -19,10 +19,10 @@
  *
  * Partitions are checked when a frame is sent, and again when it arrives.
  */
-#include "base/rng.h"
+#include "core/wire/effect.h"
+#include "lib/base/rng.h"
 #include "sim/faults.h"
 #include "sim/sim_queue.h"
-#include "wire/effect.h"
 
 #define NET_HANDSHAKE_TRIPS 3
 #define NET_STALL           (12 * KITH_SEC)

@@ -1,6 +1,6 @@
 #include "sim/plan.h"
 
-#include "base/mem.h"
+#include "lib/base/mem.h"
 #include "sim/sim_leases.h"
 
 #include <stdbool.h>

@@ -1,8 +1,8 @@
 #include "sim/race.h"
 
-#include "base/ascii.h"
-#include "base/mem.h"
-#include "wire/frame.h"
+#include "core/wire/frame.h"
+#include "lib/base/ascii.h"
+#include "lib/base/mem.h"
 
 #include <stdio.h>
 #include <stdlib.h>

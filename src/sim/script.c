@@ -1,6 +1,6 @@
 #include "sim/script.h"
 
-#include "base/mem.h"
+#include "lib/base/mem.h"
 #include "sim/sim_alerts.h"
 #include "sim/sim_load.h"
 

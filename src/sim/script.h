@@ -1,8 +1,9 @@
 #ifndef KITH_SIM_SCRIPT_H
 #define KITH_SIM_SCRIPT_H
-/* The faults of a scenario file (spec/scenario.h). Each is one action, and lasts until another action ends it. */
+/* The faults of a scenario file (formats/spec/scenario.h). Each is one action, and lasts until another action ends
+ * it. */
+#include "formats/spec/scenario.h"
 #include "sim/site.h"
-#include "spec/scenario.h"
 
 /* A mark for each host that is meant. The caller frees it with mem_free(). */
 bool *script_pick(struct rng *rng, uint32_t hosts, const struct scenario_peers *peers);

@@ -1,8 +1,8 @@
 #include "sim/sim_alerts.h"
 
-#include "base/mem.h"
-#include "control/alerts/alert_rows.h"
-#include "control/alerts/alerts.h"
+#include "core/control/alerts/alert_rows.h"
+#include "core/control/alerts/alerts.h"
+#include "lib/base/mem.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

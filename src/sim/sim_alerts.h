@@ -5,8 +5,8 @@
  * can reach. No host may send it an alert that another host has sent, unless the two are partitioned from each other.
  * At the end the maximum number of alerts must be stored, and the rest counted.
  */
+#include "core/wire/gen/alert.h"
 #include "sim/site.h"
-#include "wire/gen/alert.h"
 
 #define SIM_ALERTS_EACH 1250u
 

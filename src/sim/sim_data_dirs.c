@@ -1,6 +1,6 @@
 #include "sim/sim_data_dirs.h"
 
-#include "base/mem.h"
+#include "lib/base/mem.h"
 
 #include <string.h>
 

@@ -4,8 +4,8 @@
  * The data directories of virtual hosts, by the rules of daemon/lineage.h. Every start writes to the directory that it
  * finds. That reveals when an instance gets an outdated copy of its data, or no data although some exists.
  */
-#include "wire/effect.h"
-#include "wire/event.h"
+#include "core/wire/effect.h"
+#include "core/wire/event.h"
 
 struct sim_folders;
 

@@ -1,7 +1,7 @@
 #include "sim/sim_jobs.h"
 
-#include "base/mem.h"
-#include "base/ulid_index.h"
+#include "lib/base/mem.h"
+#include "lib/base/ulid_index.h"
 
 #include <string.h>
 

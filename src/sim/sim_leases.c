@@ -1,9 +1,9 @@
 #include "sim/sim_leases.h"
 
-#include "base/ascii.h"
-#include "base/mem.h"
-#include "control/catalog/voters.h"
-#include "control/host/launch.h"
+#include "core/control/catalog/voters.h"
+#include "core/control/host/launch.h"
+#include "lib/base/ascii.h"
+#include "lib/base/mem.h"
 #include "sim/site.h"
 
 #include <string.h>
@@ -124,7 +124,7 @@ static bool works(const struct site_world *w, uint32_t host)
 }
 
 /* Whoever is considered dead, and knows it, has no say until it has risen; one that was so twice within minutes takes
- * its time (gossip/membership/self.h). */
+ * its time (core/gossip/membership/self.h). */
 static bool is_held_for_dead(const struct site_world *w, uint32_t host)
 {
     const struct member *m =

@@ -1,9 +1,9 @@
 #include "sim/sim_load.h"
 
-#include "base/mem.h"
+#include "core/wire/frame.h"
+#include "lib/base/mem.h"
 #include "sim/sim_alerts.h"
 #include "sim/sim_leases.h"
-#include "wire/frame.h"
 
 #include <stdio.h>
 #include <string.h>

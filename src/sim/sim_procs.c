@@ -1,7 +1,7 @@
 #include "sim/sim_procs.h"
 
-#include "base/mem.h"
-#include "base/tree.h"
+#include "lib/base/mem.h"
+#include "lib/base/tree.h"
 
 #include <string.h>
 

@@ -4,11 +4,11 @@
  * The processes of one virtual host, as kith-run manages them. They outlive the daemon, keep their exit status until it
  * is read, listen shortly after their start, and obey signals, sometimes late.
  */
-#include "base/rng.h"
+#include "core/wire/effect.h"
+#include "core/wire/event.h"
+#include "lib/base/rng.h"
 #include "sim/faults.h"
 #include "sim/sim_queue.h"
-#include "wire/effect.h"
-#include "wire/event.h"
 
 /* This program never answers its checks. */
 #define PROCS_NEVER_HEALTHY "/usr/bin/bad"

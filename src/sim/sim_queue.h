@@ -4,8 +4,8 @@
  * The event queue of the simulation, ordered by time and then by order of scheduling. Ties have a fixed order, so a
  * seed always gives the same run.
  */
-#include "base/bytes.h"
-#include "base/time.h"
+#include "lib/base/bytes.h"
+#include "lib/base/time.h"
 
 enum sim_kind {
     SIM_WAKE,      /* a host's deadline */

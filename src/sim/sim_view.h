@@ -2,9 +2,9 @@
 #define KITH_SIM_VIEW_H
 /*
  * Reads a peer's registry directly from its rows. The simulator has its own implementation, so that a bug in
- * src/control cannot hide itself.
+ * src/core/control cannot hide itself.
  */
-#include "state/members.h"
+#include "core/state/members.h"
 
 struct sim_view_service {
     struct ulid id;

@@ -1,8 +1,10 @@
 #include "sim/site.h"
 
-#include "base/default_ports.h"
-#include "base/mem.h"
-#include "pki/token.h"
+#include "core/pki/token.h"
+#include "core/state/hash.h"
+#include "core/wire/trace.h"
+#include "lib/base/default_ports.h"
+#include "lib/base/mem.h"
 #include "sim/churn.h"
 #include "sim/disturb.h"
 #include "sim/moves.h"
@@ -10,8 +12,6 @@
 #include "sim/sim_data_dirs.h"
 #include "sim/sim_jobs.h"
 #include "sim/sim_leases.h"
-#include "state/hash.h"
-#include "wire/trace.h"
 
 #include <assert.h>
 #include <stdio.h>

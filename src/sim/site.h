@@ -4,8 +4,8 @@
  * One virtual host: its keys, disk, processes and clocks, and its daemon, if that is running. It turns simulated
  * occurrences into events, and carries out effects. It makes no decisions.
  */
-#include "peer/peer.h"
-#include "pki/keys.h"
+#include "core/peer/peer.h"
+#include "core/pki/keys.h"
 #include "sim/check.h"
 #include "sim/disk.h"
 #include "sim/measure.h"

@@ -1,7 +1,7 @@
 #include "sim/spread.h"
 
-#include "base/mem.h"
-#include "base/name_index.h"
+#include "lib/base/mem.h"
+#include "lib/base/name_index.h"
 
 struct spread_host {
     uint32_t keys_n;

@@ -1,8 +1,8 @@
 #ifndef KITH_SIM_SPREAD_H
 #define KITH_SIM_SPREAD_H
 /* Tracks which keys of a growing set each simulated host has on its disk. It needs one bit for each host and key. */
-#include "base/bytes.h"
-#include "base/time.h"
+#include "lib/base/bytes.h"
+#include "lib/base/time.h"
 
 struct spread;
 

@@ -1,6 +1,6 @@
 #include "sim/world.h"
 
-#include "base/mem.h"
+#include "lib/base/mem.h"
 #include "sim/baseline/rival.h"
 #include "sim/churn.h"
 #include "sim/converge.h"

@@ -11,11 +11,11 @@
  *
  * The same options give the same run, bit for bit, in any process on any machine.
  */
+#include "formats/spec/scenario.h"
 #include "sim/faults.h"
 #include "sim/plan.h"
 #include "sim/race.h"
 #include "sim/sim_load.h"
-#include "spec/scenario.h"
 
 /* A scenario's service file, read. */
 struct world_apply {

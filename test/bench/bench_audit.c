@@ -2,8 +2,8 @@
  * bench-audit FOLDER LINES [CHANGED]: writes an audit log as a host does, and prints the heads that others would hold.
  * With CHANGED that line says something else, as when whoever has the host's key has written and signed the log anew.
  */
-#include "audit/audit_head.h"
-#include "store/audit_files.h"
+#include "core/audit/audit_head.h"
+#include "daemon/store/audit_files.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -7,7 +7,7 @@
  *
  * A miss is put in, as applications do. The first half of the requests fills the cache and does not count.
  */
-#include "client/cache_tier.h"
+#include "client/libkith/cache_tier.h"
 #include "kith/cache.h"
 
 #include <stdio.h>

@@ -7,9 +7,9 @@
  *
  * $KITH_MESSAGES is a folder as `kith messages` writes it.
  */
-#include "bus/nats/nats.h"
-#include "os/clock.h"
-#include "os/file.h"
+#include "addons/bus/nats/nats.h"
+#include "lib/os/clock.h"
+#include "lib/os/file.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 #include "bench_dealer.h"
 
-#include "wire/frame.h"
-#include "wire/gen/client.h"
+#include "core/wire/frame.h"
+#include "core/wire/gen/client.h"
 
 #include <errno.h>
 #include <poll.h>

@@ -5,8 +5,8 @@
  *
  * Prints instances a second, and how long one such decision takes: median and 99th percentile, in us.
  */
-#include "control/control_internal.h"
-#include "state/journal.h"
+#include "core/control/control_internal.h"
+#include "core/state/journal.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,13 +1,13 @@
 /*
  * 20 unequal servers, each with one thing to do at a time, and 8 callers that know only their own calls: how long 99 of
- * 100 calls take at most, by src/balance as libkith uses it, and with the cheaper of two in place of what it draws. For
- * 10 s of each minute one server is five times as slow.
+ * 100 calls take at most, by src/core/balance as libkith uses it, and with the cheaper of two in place of what it
+ * draws. For 10 s of each minute one server is five times as slow.
  *
  *   bench-draw LOAD    percent of what the servers can do; prints `kith MS` and `two MS`
  */
-#include "balance/draw.h"
-#include "balance/ledger.h"
-#include "base/mem.h"
+#include "core/balance/draw.h"
+#include "core/balance/ledger.h"
+#include "lib/base/mem.h"
 
 #include <stdio.h>
 #include <stdlib.h>

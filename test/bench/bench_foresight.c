@@ -7,8 +7,8 @@
  *   bench-foresight odd STEP_S             lines `TIME VALUE` on standard input; of each, the score of its alarm or 0
  *   bench-foresight quiet                  alarms a week in made-up series of which nothing is odd
  */
-#include "base/mem.h"
-#include "base/rng.h"
+#include "lib/base/mem.h"
+#include "lib/base/rng.h"
 #include "metrics/forecast/anomaly.h"
 #include "metrics/forecast/hours.h"
 #include "metrics/forecast/minutes.h"

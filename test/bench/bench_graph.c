@@ -6,8 +6,8 @@
  * Then edges that close a cycle: the reverse of some that there are. Prints seconds for all edges, the longest one that
  * closed a cycle and the median of them in milliseconds, and MiB of memory.
  */
-#include "base/mem.h"
-#include "graph/graph.h"
+#include "lib/base/mem.h"
+#include "lib/graph/graph.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -6,9 +6,9 @@
  * Prints the share of GPUs that is given away, how long decisions took (median and 99th
  * percentile, in us), and how often a host refused.
  */
-#include "base/rng.h"
-#include "base/time.h"
-#include "control/placement/fragment.h"
+#include "core/control/placement/fragment.h"
+#include "lib/base/rng.h"
+#include "lib/base/time.h"
 
 #include <stdio.h>
 #include <stdlib.h>

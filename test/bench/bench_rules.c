@@ -2,7 +2,7 @@
  * What a message costs a rule, for scripts/lib/bench_rules.py: lines `NAME VALUE`. Messages of 200 bytes and more,
  * as a shop has them; one in ten passes the filter.
  */
-#include "bus/rules/rule_run.h"
+#include "addons/bus/rules/rule_run.h"
 
 #include <malloc.h>
 #include <stdio.h>

@@ -8,9 +8,9 @@
  * minute is bad when more than 5 % of its requests took longer than 10 times SERVICE_S. Prints bad minutes a day,
  * instances' hours a day, turns from growing to shrinking a day, and the time of a decision.
  */
-#include "base/mem.h"
-#include "base/rng.h"
-#include "control/scaling/scale_policy.h"
+#include "core/control/scaling/scale_policy.h"
+#include "lib/base/mem.h"
+#include "lib/base/rng.h"
 #include "metrics/forecast/minutes.h"
 
 #include <math.h>

@@ -4,7 +4,7 @@
  * The registry that scripts/bench lookup measures: so many services of ten instances each, as a cluster has them (IPv4
  * addresses, one port, two tags), and the same rows for whoever else holds them.
  */
-#include "store/lookup_file.h"
+#include "daemon/store/lookup_file.h"
 
 #define SERVICE_ENDPOINTS  10
 #define SERVICE_NAME_SIZE  32

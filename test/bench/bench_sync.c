@@ -9,8 +9,8 @@
  * The instances are of 3,000 hosts that this cluster never had, so nobody acts on them; the services are stopped, so
  * nobody starts others. Rows are of the size that kithd's own have.
  */
-#include "state/state.h"
-#include "store/store.h"
+#include "core/state/state.h"
+#include "daemon/store/store.h"
 
 #include <errno.h>
 #include <stdio.h>

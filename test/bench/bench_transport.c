@@ -4,7 +4,7 @@
  * (daemon/net/sockets.h), the two ends in two threads with a ZeroMQ context each. One JSON object a line.
  */
 #include "daemon/net/sockets.h"
-#include "os/clock.h"
+#include "lib/os/clock.h"
 
 #include <assert.h>
 #include <pthread.h>

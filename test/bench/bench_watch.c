@@ -2,8 +2,8 @@
  * What it costs a daemon to look for odd values in all series that its history holds, for
  * scripts/lib/bench_foresight.py: lines `NAME VALUE`. They have four weeks behind them, and then go on for a day.
  */
-#include "base/mem.h"
 #include "daemon/metrics/anomaly_watch.h"
+#include "lib/base/mem.h"
 #include "metrics/store/history.h"
 
 #include <malloc.h>

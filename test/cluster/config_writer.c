@@ -6,15 +6,15 @@
  *
  * Prints a line of JSON for each file. The nftables table for the published ports of all of them goes into RULESET.
  */
-#include "control/catalog/spec_fields.h"
-#include "control/commands/validate_network.h"
-#include "network/network_names.h"
-#include "network/network_range.h"
-#include "network/ruleset.h"
-#include "os/file.h"
-#include "runtime/container.h"
-#include "runtime/resolv_conf.h"
-#include "spec/service_file.h"
+#include "core/control/catalog/spec_fields.h"
+#include "core/control/commands/validate_network.h"
+#include "core/network/network_names.h"
+#include "core/network/network_range.h"
+#include "core/network/ruleset.h"
+#include "formats/spec/service_file.h"
+#include "lib/os/file.h"
+#include "workload/runtime/container.h"
+#include "workload/runtime/resolv_conf.h"
 
 #include <jansson.h>
 #include <stdio.h>

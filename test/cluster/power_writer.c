@@ -10,10 +10,10 @@
  * Batch n writes n to the local row `last` and changes, by a stream of numbers that starts at n, some of ROWS rows:
  * adds them, makes them longer or shorter, deletes them. So what N batches leave is known without having seen them.
  */
-#include "base/mem.h"
-#include "base/rng.h"
 #include "daemon/actor_message.h"
 #include "daemon/writer.h"
+#include "lib/base/mem.h"
+#include "lib/base/rng.h"
 
 #include <fcntl.h>
 #include <stdio.h>

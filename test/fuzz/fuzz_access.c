@@ -1,11 +1,11 @@
 /* What says who may do what: files of roles and issuers, Consul's policies, tokens, ID tokens and keys. What was
  * taken fits into a record, and a role that is written out reads the same again. */
 #include "api/consul/policy.h"
-#include "auth/bearer.h"
-#include "http/jwt.h"
-#include "oidc/issuer.h"
-#include "spec/issuer_file.h"
-#include "spec/role_file.h"
+#include "api/http/jwt.h"
+#include "api/oidc/issuer.h"
+#include "core/auth/bearer.h"
+#include "formats/spec/issuer_file.h"
+#include "formats/spec/role_file.h"
 
 #include <assert.h>
 

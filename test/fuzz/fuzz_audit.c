@@ -1,6 +1,6 @@
 /* Lines and heads as somebody may have left them in a file; and any bytes as the names in a line. */
-#include "audit/audit_check.h"
-#include "pki/signed_note.h"
+#include "core/audit/audit_check.h"
+#include "core/pki/signed_note.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
 /* Backup targets, credentials, times and the file of secrets: what is accepted is safe to hand to ssh and restic. */
-#include "backup/secrets_file.h"
-#include "base/backup_target.h"
-#include "view/rfc3339.h"
+#include "formats/view/rfc3339.h"
+#include "lib/base/backup_target.h"
+#include "workload/storage/secrets_file.h"
 
 #include <assert.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* A zone's file and a line of a crontab, both hostile: times go forward, and nothing is read beyond them. */
-#include "calendar/cron.h"
+#include "lib/calendar/cron.h"
 
 #include <stdlib.h>
 

@@ -1,5 +1,5 @@
 /* CDI files: what is accepted can be encoded for kith-run, and each of its devices is found by its name. */
-#include "spec/cdi_file.h"
+#include "formats/spec/cdi_file.h"
 
 #include <assert.h>
 

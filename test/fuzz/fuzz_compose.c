@@ -1,9 +1,9 @@
 /* Any bytes as a Compose project: the result is a model or an error, never a crash or unbounded growth.
  * A form feed separates the files: compose.yaml, then the one text that every other path contains. */
-#include "compose/flat.h"
-#include "compose/model_json.h"
-#include "compose/origin.h"
-#include "compose/translate.h"
+#include "formats/compose/flat.h"
+#include "formats/compose/model_json.h"
+#include "formats/compose/origin.h"
+#include "formats/compose/translate.h"
 
 #include <assert.h>
 #include <string.h>

@@ -2,8 +2,8 @@
  * their own. */
 #include "api/dns/respond.h"
 
-#include "base/mem.h"
-#include "store/lookup_file.h"
+#include "daemon/store/lookup_file.h"
+#include "lib/base/mem.h"
 
 #include <assert.h>
 #include <ldns/ldns.h>

@@ -1,7 +1,7 @@
 /* Hostile answers of nodes, and hostile keys: whatever is read can be computed with, and stored again. The first byte
  * chooses a protocol; then come the answers, or a desk, a book and rates, with a NUL between each two. */
-#include "earn/month_forecast.h"
-#include "earn/notices.h"
+#include "addons/earn/month_forecast.h"
+#include "addons/earn/notices.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* A file of flags: what is taken can be sent, gives every user a value, and is read again as it is written. */
-#include "flags/flag_pack.h"
-#include "spec/flag_file.h"
+#include "core/flags/flag_pack.h"
+#include "formats/spec/flag_file.h"
 
 #include <stdlib.h>
 

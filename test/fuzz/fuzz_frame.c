@@ -1,5 +1,5 @@
 /* What comes in by a socket: the envelope, then the payload by its kind, and the line for a trace. */
-#include "wire/frame.h"
+#include "core/wire/frame.h"
 
 #include <assert.h>
 

@@ -1,6 +1,6 @@
 /* The file of the history, as it may lie on a disk: one that is all the input's, and a right one with damage from the
  * input. */
-#include "base/mem.h"
+#include "lib/base/mem.h"
 #include "metrics/store/window.h"
 
 #include <assert.h>

@@ -6,7 +6,7 @@
 #include "api/ui/web.h"
 #include "api/v1/native_routes.h"
 
-#include "wire/text.h"
+#include "core/wire/text.h"
 
 #include <assert.h>
 #include <string.h>

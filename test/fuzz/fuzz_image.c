@@ -5,9 +5,9 @@
  * A form feed separates the files. The first is manifest.json if it begins with [, and else index.json. The others are
  * blobs. In each file, the first $ stands for the digest of the next one, and the first % for its path.
  */
-#include "image/image_files.h"
-#include "wire/image_reference.h"
-#include "wire/registry_login.h"
+#include "core/wire/image_reference.h"
+#include "core/wire/registry_login.h"
+#include "workload/image/image_files.h"
 
 #include <fcntl.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /* Users' JSON: whatever jansson accepts has the same value here, and what is written is read back unchanged. */
-#include "jsonschema/json_exact.h"
+#include "lib/jsonschema/json_exact.h"
 
 #include <assert.h>
 #include <string.h>

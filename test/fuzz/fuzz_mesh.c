@@ -1,7 +1,7 @@
 /* What HAProxy tells of requests and refusals, with names in it that strangers sent; and a former daemon's file. */
-#include "mesh/haproxy_ingress.h"
-#include "mesh/refusals.h"
-#include "mesh/requests.h"
+#include "core/mesh/haproxy_ingress.h"
+#include "core/mesh/refusals.h"
+#include "core/mesh/requests.h"
 
 #include <assert.h>
 

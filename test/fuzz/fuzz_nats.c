@@ -1,5 +1,5 @@
 /* What a server of the message bus says to `kith-bus`: frame after frame, with all that is read out of each. */
-#include "bus/wire/nats_frame.h"
+#include "addons/bus/wire/nats_frame.h"
 
 #include <assert.h>
 

@@ -1,8 +1,8 @@
 /* The small parsers of private networks: published ports, ranges, resolv.conf and netlink attributes. */
-#include "network/network_range.h"
-#include "network/published_text.h"
-#include "runtime/netlink.h"
-#include "runtime/resolv_conf.h"
+#include "core/network/network_range.h"
+#include "core/network/published_text.h"
+#include "workload/runtime/netlink.h"
+#include "workload/runtime/resolv_conf.h"
 
 #include <assert.h>
 

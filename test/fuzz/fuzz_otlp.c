@@ -1,8 +1,8 @@
 /* A receiver's response, HAProxy's log lines of sampled requests, and the texts of the telemetry settings. */
+#include "core/wire/telemetry_rules.h"
+#include "core/wire/text.h"
 #include "daemon/telemetry/otlp_response.h"
 #include "daemon/telemetry/otlp_spans.h"
-#include "wire/telemetry_rules.h"
-#include "wire/text.h"
 
 #include <assert.h>
 #include <string.h>

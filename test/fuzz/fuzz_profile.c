@@ -1,7 +1,7 @@
 /* A profile that another host sent: whatever it holds, it can be summed and shown. */
-#include "profiler/profile_page.h"
-#include "profiler/profile_sum.h"
-#include "profiler/profile_text.h"
+#include "addons/profiler/profile_page.h"
+#include "addons/profiler/profile_sum.h"
+#include "addons/profiler/profile_text.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,9 +1,9 @@
 /* What a host reports, the hosts of a context, --bind, and an ssh address. An address that is accepted has no option
  * and no shell syntax. */
-#include "remote/bind_choice.h"
-#include "remote/contexts.h"
-#include "remote/host_facts.h"
-#include "remote/ssh.h"
+#include "client/remote/bind_choice.h"
+#include "client/remote/contexts.h"
+#include "client/remote/host_facts.h"
+#include "client/remote/ssh.h"
 
 #include <stdlib.h>
 #include <string.h>

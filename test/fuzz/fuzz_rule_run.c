@@ -1,6 +1,6 @@
 /* A rule of each kind, with an expression and messages that are hostile: each is counted, and another process can go
  * on with what it remembers. */
-#include "bus/rules/rule_run.h"
+#include "addons/bus/rules/rule_run.h"
 
 #include <assert.h>
 #include <string.h>

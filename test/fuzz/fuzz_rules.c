@@ -1,5 +1,5 @@
 /* An expression and a message behind it, both hostile: what is read has a value, and the value is JSON again. */
-#include "bus/rules/expr.h"
+#include "addons/bus/rules/expr.h"
 
 #include <assert.h>
 #include <string.h>

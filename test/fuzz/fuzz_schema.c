@@ -1,7 +1,7 @@
 /* JSON Schema: a schema and a value, as anybody may send them, with a 0 between them. A value that is a schema, too, is
  * taken for its next version: what is called compatible stands up to examples. */
-#include "jsonschema/schema_change.h"
-#include "jsonschema/schema_example.h"
+#include "lib/jsonschema/schema_change.h"
+#include "lib/jsonschema/schema_example.h"
 
 #include <assert.h>
 #include <string.h>

@@ -1,15 +1,15 @@
 /* Everything that people write, as its readers see it. None may crash, leak, or hang; each says
  * either "fine" or what is wrong, and what was fine fits into a record. */
-#include "bus/rule_file/rule_file.h"
-#include "spec/alert_file.h"
-#include "spec/batch_file.h"
-#include "spec/config.h"
-#include "spec/encoding.h"
-#include "spec/heal_file.h"
-#include "spec/residency_file.h"
-#include "spec/scenario.h"
-#include "spec/service_file.h"
-#include "spec/service_write.h"
+#include "addons/bus/rule_file/rule_file.h"
+#include "formats/spec/alert_file.h"
+#include "formats/spec/batch_file.h"
+#include "formats/spec/config.h"
+#include "formats/spec/encoding.h"
+#include "formats/spec/heal_file.h"
+#include "formats/spec/residency_file.h"
+#include "formats/spec/scenario.h"
+#include "formats/spec/service_file.h"
+#include "formats/spec/service_write.h"
 
 #include <assert.h>
 

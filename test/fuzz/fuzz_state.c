@@ -3,11 +3,11 @@
  * of anti-entropy. Afterwards the digest is that of the rows that are held. And a signed record of which anything was
  * changed never passes.
  */
-#include "pki/keys.h"
+#include "core/pki/keys.h"
+#include "core/state/rows_internal.h"
+#include "core/state/signature.h"
+#include "core/state/sync.h"
 #include "rows.h"
-#include "state/rows_internal.h"
-#include "state/signature.h"
-#include "state/sync.h"
 
 #include <assert.h>
 #include <string.h>

@@ -1,8 +1,8 @@
 /* What peers and clients send about topics, beyond its decoding: the first byte says which. */
-#include "base/pattern.h"
-#include "gossip/load/load_batch.h"
-#include "gossip/topics/topic_batching.h"
-#include "state/loads.h"
+#include "core/gossip/load/load_batch.h"
+#include "core/gossip/topics/topic_batching.h"
+#include "core/state/loads.h"
+#include "lib/base/pattern.h"
 
 #include <assert.h>
 #include <string.h>

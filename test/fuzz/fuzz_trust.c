@@ -2,9 +2,9 @@
  * What people hand over as files (tokens, keys) and what strangers send with a hello (certificates). The first
  * byte says which; a certificate is checked against the issuer it names itself, so that the chain is followed.
  */
-#include "pki/armor.h"
-#include "pki/certificate.h"
-#include "pki/keyfile.h"
+#include "core/pki/armor.h"
+#include "core/pki/certificate.h"
+#include "core/pki/keyfile.h"
 
 #include <assert.h>
 

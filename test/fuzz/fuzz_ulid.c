@@ -1,7 +1,7 @@
 /* Any text: what parses prints as a ULID that parses to the same value. */
 #include <assert.h>
 
-#include "base/ulid.h"
+#include "lib/base/ulid.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,15 +1,15 @@
 /*
  * Every generated decoder: the first two bytes choose the struct, the rest is its input. They share
- * one engine (wire/codec.h), so what is learnt about one serves all. KITH_FUZZ=probe in the
+ * one engine (core/wire/codec.h), so what is learnt about one serves all. KITH_FUZZ=probe in the
  * environment keeps to one struct.
  *
  * What a decoder accepts must be within its bounds, print, copy, and come back the same after it was
  * written. Inputs start from random values of the struct, so none need be kept as seeds.
  */
-#include "wire/codec.h"
+#include "core/wire/codec.h"
 
-#include "wire/gen/kinds.h"
-#include "wire/print.h"
+#include "core/wire/gen/kinds.h"
+#include "core/wire/print.h"
 #include "wire_random.h"
 
 #include <assert.h>

@@ -3,7 +3,7 @@
 /* Counters of `kith info` stand in docs/reference/metrics.md. */
 #include "test.h"
 
-#include "wire/gen/client.h"
+#include "core/wire/gen/client.h"
 #include <stdio.h>
 #include <string.h>
 

@@ -1,7 +1,7 @@
 #ifndef KITH_TEST_GOLDEN_H
 #define KITH_TEST_GOLDEN_H
 /* Compares a text with a file of the repository. With KITH_UPDATE_GOLDEN=1 it writes the file, for review as a diff. */
-#include "base/buf.h"
+#include "lib/base/buf.h"
 
 #include <stdio.h>
 #include <stdlib.h>

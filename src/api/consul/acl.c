@@ -1,10 +1,10 @@
 #include "api/consul/acl.h"
 
 #include "api/consul/wanted.h"
-#include "base/json_writer.h"
-#include "http/http_auth.h"
-#include "store/identity.h"
-#include "wire/frame.h"
+#include "api/http/http_auth.h"
+#include "core/wire/frame.h"
+#include "daemon/store/identity.h"
+#include "lib/base/json_writer.h"
 
 #include <string.h>
 

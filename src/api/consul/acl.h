@@ -12,7 +12,7 @@
  * from the rolebook; changes go to the peer.
  */
 #include "api/consul/consul_json.h"
-#include "http/exchange.h"
+#include "api/http/exchange.h"
 
 #define ACL_POLICY "consul-policy:" /* and its ID: the name of the role */
 #define ACL_ROLE   "consul-role:"

@@ -1,7 +1,7 @@
 /* Consul's policies and roles: /v1/acl/policy and /v1/acl/role. */
 #include "api/consul/acl.h"
 #include "api/consul/policy.h"
-#include "base/json_writer.h"
+#include "lib/base/json_writer.h"
 
 #include <ctype.h>
 #include <string.h>

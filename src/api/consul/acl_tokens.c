@@ -2,11 +2,11 @@
 #include "api/consul/acl.h"
 #include "api/consul/consul.h"
 #include "api/consul/consul_keys.h"
-#include "base/json_writer.h"
-#include "http/http_auth.h"
-#include "http/login.h"
-#include "os/clock.h"
-#include "view/rfc3339.h"
+#include "api/http/http_auth.h"
+#include "api/http/login.h"
+#include "formats/view/rfc3339.h"
+#include "lib/base/json_writer.h"
+#include "lib/os/clock.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -3,8 +3,8 @@
 #include "api/consul/consul.h"
 #include "api/consul/shape.h"
 #include "api/consul/wanted.h"
-#include "base/json_writer.h"
-#include "wire/shown.h"
+#include "core/wire/shown.h"
+#include "lib/base/json_writer.h"
 
 /* ---- queries ---- */
 

@@ -3,7 +3,7 @@
 #include "api/consul/consul_json.h"
 #include "api/consul/plan_body.h"
 #include "api/consul/traits.h"
-#include "wire/text.h"
+#include "core/wire/text.h"
 
 #include <string.h>
 

@@ -8,8 +8,8 @@
  *
  * Rejected with an error message: invalid JSON; more than 16 checks; proxies, connect and namespaces.
  */
-#include "base/arena.h"
-#include "wire/wire.h"
+#include "core/wire/wire.h"
+#include "lib/base/arena.h"
 
 /* A check with a TTL makes it one that is critical when not renewed; critical at first, as Consul has it, unless its
  * Status says otherwise. Of several, those without a CheckID are "service:ID:1" and so on, by where they stand. 0; or

@@ -5,8 +5,8 @@
 #include "api/consul/shape.h"
 #include "api/consul/traits.h"
 #include "api/consul/wanted.h"
-#include "base/json_writer.h"
-#include "http/show.h"
+#include "api/http/show.h"
+#include "lib/base/json_writer.h"
 
 #include <string.h>
 

@@ -1,7 +1,7 @@
 /* Consul's agent: checks of this host and of services that are registered here, and maintenance. */
 #include "api/consul/body.h"
 #include "api/consul/consul.h"
-#include "wire/text.h"
+#include "core/wire/text.h"
 
 static void done(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {

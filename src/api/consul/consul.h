@@ -7,7 +7,7 @@
  * Responses list only services on live hosts. Consul keeps the services of a failed node and marks them critical; here
  * they disappear, and return with their host.
  */
-#include "http/exchange.h"
+#include "api/http/exchange.h"
 
 /* Reads. */
 void consul_health_service(struct exchange *x);

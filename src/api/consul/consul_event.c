@@ -3,11 +3,11 @@
 #include "api/consul/consul.h"
 #include "api/consul/shape.h"
 #include "api/consul/wanted.h"
-#include "base/json_writer.h"
-#include "http/http_auth.h"
-#include "os/clock.h"
-#include "store/identity.h"
-#include "wire/text.h"
+#include "api/http/http_auth.h"
+#include "core/wire/text.h"
+#include "daemon/store/identity.h"
+#include "lib/base/json_writer.h"
+#include "lib/os/clock.h"
 
 /* ---- what comes ---- */
 

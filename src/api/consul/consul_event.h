@@ -4,7 +4,7 @@
  * Consul's events, implemented on a Kith topic (CONSUL_EVENTS, which the HTTP thread subscribes to: feed.h). A fired
  * event goes to all hosts that serve HTTP. Each lists the events that it received and that match it.
  */
-#include "http/exchange.h"
+#include "api/http/exchange.h"
 
 #define CONSUL_EVENTS "consul/event"
 

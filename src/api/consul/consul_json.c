@@ -1,7 +1,7 @@
 #include "api/consul/consul_json.h"
 
-#include "http/target.h"
-#include "wire/text.h"
+#include "api/http/target.h"
+#include "core/wire/text.h"
 
 #include <ctype.h>
 

@@ -5,7 +5,7 @@
  * of Consul's forms ("DeregisterCriticalServiceAfter" and "deregister_critical_service_after"), in any case. Pure,
  * except for jansson's allocations.
  */
-#include "base/arena.h"
+#include "lib/base/arena.h"
 
 #include <jansson.h>
 

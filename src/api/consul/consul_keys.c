@@ -2,7 +2,7 @@
 
 #include "api/consul/shape.h"
 #include "api/consul/wanted.h"
-#include "base/ascii.h"
+#include "lib/base/ascii.h"
 
 int consul_check_keys(struct exchange *x)
 {

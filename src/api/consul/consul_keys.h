@@ -4,7 +4,7 @@
  * Shared by /v1/kv, /v1/session and /v1/txn: the JSON of keys and sessions, and the requests to the peer about them. A
  * session's ID is its ULID written as a UUID. Source: Consul's API documentation, 1.15.
  */
-#include "http/exchange.h"
+#include "api/http/exchange.h"
 
 /* Parameters that mean something else than they do in Consul, and keys that are none. 0, or 1: the answer is an
  * error. */

@@ -2,7 +2,7 @@
 #include "api/consul/wanted.h"
 
 #include "api/consul/consul.h"
-#include "base/json_writer.h"
+#include "lib/base/json_writer.h"
 
 #include <stdio.h>
 #include <string.h>

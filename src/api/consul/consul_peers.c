@@ -1,8 +1,8 @@
 #include "api/consul/consul_peers.h"
 
 #include "api/consul/consul.h"
-#include "base/json_writer.h"
-#include "wire/effect.h"
+#include "core/wire/effect.h"
+#include "lib/base/json_writer.h"
 
 #include <string.h>
 

@@ -5,7 +5,7 @@
  * the cluster itself as @CLUSTER. With ?dc=CLUSTER or ?peer=CLUSTER they appear under their own names. Without such a
  * parameter they are hidden.
  */
-#include "http/exchange.h"
+#include "api/http/exchange.h"
 
 /* Whose service it is; empty: this cluster's. */
 struct bytes consul_cluster(const struct dir_service *s);

@@ -2,7 +2,7 @@
 
 #include "api/consul/acl.h"
 #include "api/consul/consul.h"
-#include "base/json_writer.h"
+#include "lib/base/json_writer.h"
 
 /* ---- the parts of Consul that Kith does not implement ---- */
 

@@ -1,7 +1,7 @@
 #ifndef KITH_CONSUL_ROUTES_H
 #define KITH_CONSUL_ROUTES_H
 /* The routes of Consul's API that Kith serves, and those that it rejects with an explanation. */
-#include "http/route.h"
+#include "api/http/route.h"
 
 /* ---- the routes ---- */
 

@@ -1,8 +1,8 @@
 #include "api/consul/filter.h"
 
-#include "base/bracket.h"
-#include "http/target.h"
-#include "regex/regex.h"
+#include "api/http/target.h"
+#include "lib/base/bracket.h"
+#include "lib/regex/regex.h"
 
 #include <ctype.h>
 #include <string.h>

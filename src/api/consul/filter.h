@@ -17,7 +17,7 @@
  * jansson's allocations. Parsing and matching are linear in the length of the filter, which has at most
  * FILTER_TESTS_MAX comparisons and FILTER_DEPTH_MAX levels of nesting.
  */
-#include "base/arena.h"
+#include "lib/base/arena.h"
 
 #include <jansson.h>
 

@@ -2,7 +2,7 @@
 
 #include "api/consul/consul_json.h"
 #include "api/consul/consul_keys.h"
-#include "base/base64.h"
+#include "lib/base/base64.h"
 
 #include <string.h>
 

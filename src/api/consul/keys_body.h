@@ -6,8 +6,8 @@
  * Rejected with an error message: checks other than serfHealth (which is the node), sessions of another node, and
  * operations that are not on keys.
  */
-#include "base/arena.h"
-#include "wire/wire.h"
+#include "core/wire/wire.h"
+#include "lib/base/arena.h"
 
 #define CONSUL_LOCK_DELAY_MS 15000u /* as Consul */
 

@@ -3,9 +3,9 @@
 #include "api/consul/consul_keys.h"
 #include "api/consul/consul_peers.h"
 #include "api/consul/shape.h"
-#include "base/json_writer.h"
-#include "http/http_auth.h"
-#include "wire/gen/bridge.h"
+#include "api/http/http_auth.h"
+#include "core/wire/gen/bridge.h"
+#include "lib/base/json_writer.h"
 
 #include <stdlib.h>
 #include <string.h>

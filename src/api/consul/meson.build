@@ -32,7 +32,7 @@ kith_api_consul_sources = files(
     'wanted.c',
 )
 kith_api_consul_deps = [
-    kith_base_dep, kith_http_dep, kith_os_dep, kith_query_dep, kith_store_dep, kith_view_dep, kith_wire_dep, jansson,
+    kith_base_dep, kith_api_http_dep, kith_os_dep, kith_api_query_dep, kith_store_dep, kith_view_dep, kith_wire_dep, jansson,
 ]
 kith_api_consul = static_library(
     'kith_api_consul',

@@ -1,7 +1,7 @@
 /* Consul's agent/monitor: what happens, a line each, for as long as the client listens. `kith events` has the same. */
 #include "api/consul/consul.h"
-#include "base/json_writer.h"
-#include "http/http_stream.h"
+#include "api/http/http_stream.h"
+#include "lib/base/json_writer.h"
 
 #include <jansson.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 #include "api/consul/plan_body.h"
 
-#include "base/ascii.h"
+#include "lib/base/ascii.h"
 
 #include <string.h>
 

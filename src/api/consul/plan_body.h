@@ -5,7 +5,7 @@
  * checks, 1.15: HTTP, TCP, GRPC, Args (Script, ScriptArgs), AliasNode and AliasService, with their options.
  */
 #include "api/consul/consul_json.h"
-#include "wire/wire.h"
+#include "core/wire/wire.h"
 
 /* In the reader's mem; *ret stays NULL when there is nothing to run: it is a check with a TTL, or none. 0 or 1. */
 int consul_take_plan(struct consul_reader *r, json_t *check, const struct check_plan **ret);

@@ -8,7 +8,7 @@
  * lists of objects, and comments. `list` is treated as `read`, as Consul does without enable_key_list_policy. Rules
  * about features that Kith lacks (keyring, mesh, peering, intentions) are accepted and grant nothing.
  */
-#include "wire/gen/access.h"
+#include "core/wire/gen/access.h"
 
 /* Fills in the rules of *ret, in mem. NULL, or what is wrong (in mem). */
 const char *policy_read(struct role_row *ret, struct bytes text, struct arena *mem);

@@ -1,12 +1,12 @@
 /* Consul's prepared queries: /v1/query. The peer has them, and is asked; what they find is read from the directory. */
-#include "query/query.h"
+#include "api/query/query.h"
 #include "api/consul/consul.h"
 #include "api/consul/consul_keys.h"
 #include "api/consul/query_body.h"
 #include "api/consul/shape.h"
 #include "api/consul/wanted.h"
-#include "base/json_writer.h"
-#include "http/show.h"
+#include "api/http/show.h"
+#include "lib/base/json_writer.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
 #include "api/consul/query_body.h"
 
 #include "api/consul/consul_json.h"
-#include "query/query.h"
+#include "api/query/query.h"
 
 #include <string.h>
 

@@ -5,8 +5,8 @@
  * error message: Session, Connect and IgnoreCheckIDs; Near with a node other than the queried one; Failover to
  * peerings.
  */
-#include "base/arena.h"
-#include "wire/wire.h"
+#include "core/wire/wire.h"
+#include "lib/base/arena.h"
 
 /* 0; or 1, and *why says what to write instead. All in `mem`. */
 int consul_read_query(struct prepared_query *ret, struct bytes body, struct arena *mem,

@@ -2,8 +2,8 @@
 #include "api/consul/consul.h"
 #include "api/consul/shape.h"
 #include "api/consul/wanted.h"
-#include "base/json_writer.h"
-#include "http/show.h"
+#include "api/http/show.h"
+#include "lib/base/json_writer.h"
 
 #include <string.h>
 #include <sys/utsname.h>

@@ -3,9 +3,9 @@
 #include "api/consul/consul_keys.h"
 #include "api/consul/keys_body.h"
 #include "api/consul/shape.h"
-#include "base/hlc.h"
-#include "base/json_writer.h"
-#include "http/http_auth.h"
+#include "api/http/http_auth.h"
+#include "lib/base/hlc.h"
+#include "lib/base/json_writer.h"
 
 /* ---- shown ---- */
 

@@ -2,9 +2,9 @@
 #include "api/consul/consul_peers.h"
 
 #include "api/consul/traits.h"
-#include "base/json_writer.h"
-#include "http/show.h"
-#include "wire/shown.h"
+#include "api/http/show.h"
+#include "core/wire/shown.h"
+#include "lib/base/json_writer.h"
 
 #include <stdio.h>
 #include <string.h>

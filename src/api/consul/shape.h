@@ -7,7 +7,7 @@
  * that Kith started. An instance with several ports is listed with its first one; all of them are in its Meta
  * ("kith-port-NAME").
  */
-#include "http/exchange.h"
+#include "api/http/exchange.h"
 
 struct filter;
 

@@ -2,7 +2,7 @@
 #include "api/consul/consul.h"
 #include "api/consul/consul_keys.h"
 #include "api/consul/keys_body.h"
-#include "base/json_writer.h"
+#include "lib/base/json_writer.h"
 
 static void write_errors(struct buf *out, const struct keys_changed *answer)
 {

@@ -1,6 +1,6 @@
 #include "api/dns/answer_cache.h"
 
-#include "base/mem.h"
+#include "lib/base/mem.h"
 
 #include <string.h>
 

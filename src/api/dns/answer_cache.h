@@ -2,7 +2,7 @@
 #define KITH_DNS_ANSWER_CACHE_H
 /*
  * Caches answers by name and type while the service's row in the lookup file is unchanged. Checking that costs one read
- * of its watch word (store/lookup_map.h), so the cache needs no notifications.
+ * of its watch word (daemon/store/lookup_map.h), so the cache needs no notifications.
  *
  * Only existing names are cached, so queries for unknown names evict nothing. Each hash has two slots, and the older
  * entry is evicted. Beyond ANSWER_CACHE_BYTES_MAX the cache is cleared.
@@ -10,7 +10,7 @@
  * Pure, except for reading that word. Single-threaded.
  */
 #include "api/dns/zone.h"
-#include "base/time.h"
+#include "lib/base/time.h"
 
 #define ANSWER_CACHE_SETS      8192u
 #define ANSWER_CACHE_WAYS      2u

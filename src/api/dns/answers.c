@@ -1,7 +1,7 @@
 #include "api/dns/answers.h"
 
-#include "base/buf.h"
-#include "base/mem.h"
+#include "lib/base/buf.h"
+#include "lib/base/mem.h"
 
 #include <netinet/in.h>
 #include <string.h>

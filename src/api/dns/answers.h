@@ -11,7 +11,7 @@
  * so that the client retries over TCP.
  */
 #include "api/dns/question.h"
-#include "base/bytes.h"
+#include "lib/base/bytes.h"
 
 #include <netinet/in.h>
 

@@ -1,10 +1,10 @@
 #include "api/dns/containers.h"
 
-#include "base/mem.h"
-#include "network/network_names.h"
-#include "network/network_range.h"
-#include "os/listen.h"
-#include "runtime/resolv_conf.h"
+#include "core/network/network_names.h"
+#include "core/network/network_range.h"
+#include "lib/base/mem.h"
+#include "lib/os/listen.h"
+#include "workload/runtime/resolv_conf.h"
 
 #include <arpa/inet.h>
 #include <pthread.h>

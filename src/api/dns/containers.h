@@ -2,14 +2,14 @@
 #define KITH_DNS_CONTAINERS_H
 /*
  * DNS for the containers of private networks. The answer depends on the container that asks: `db` is another service in
- * each stack (network/network_names.h).
+ * each stack (core/network/network_names.h).
  *
  * Other names get the answers of respond.h, and are forwarded to the container's resolvers or the host's. Nothing is
  * forwarded for a container whose networks are all internal.
  */
 #include "api/dns/forward.h"
 #include "api/dns/respond.h"
-#include "wire/gen/network.h"
+#include "core/wire/gen/network.h"
 
 #define CONTAINERS_TTL_S 5u
 

@@ -3,10 +3,10 @@
 #include "api/dns/containers.h"
 #include "api/dns/streams.h"
 #include "api/dns/udp.h"
-#include "base/mem.h"
 #include "daemon/actor_message.h"
 #include "daemon/pollset.h"
-#include "os/clock.h"
+#include "lib/base/mem.h"
+#include "lib/os/clock.h"
 
 #include <inttypes.h>
 #include <pthread.h>

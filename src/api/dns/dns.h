@@ -10,8 +10,8 @@
  */
 #include "api/dns/dns_context.h"
 #include "api/dns/forward.h"
-#include "base/buf.h"
-#include "wire/gen/network.h"
+#include "core/wire/gen/network.h"
+#include "lib/base/buf.h"
 
 struct dns_config {               /* borrowed until dns_stop() */
     const char *const *addresses; /* ADDR:PORT, each for UDP and TCP */

@@ -1,8 +1,8 @@
 #include "api/dns/dns_nodes.h"
 
-#include "base/mem.h"
-#include "os/clock.h"
-#include "store/lookup_read.h"
+#include "daemon/store/lookup_read.h"
+#include "lib/base/mem.h"
+#include "lib/os/clock.h"
 
 #include <arpa/inet.h>
 #include <ctype.h>

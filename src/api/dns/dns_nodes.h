@@ -5,10 +5,10 @@
  * one is rebuilt on a query if the file has changed and NODES_FRESH_US, or ten times the duration of a rebuild, have
  * passed. Single-threaded.
  */
-#include "base/arena.h"
-#include "base/time.h"
-#include "store/lookup_map.h"
-#include "wire/effect.h"
+#include "core/wire/effect.h"
+#include "daemon/store/lookup_map.h"
+#include "lib/base/arena.h"
+#include "lib/base/time.h"
 
 #include <netinet/in.h>
 

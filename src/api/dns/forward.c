@@ -1,8 +1,8 @@
 #include "api/dns/forward.h"
 
 #include "api/dns/question.h"
-#include "base/mem.h"
-#include "os/listen.h"
+#include "lib/base/mem.h"
+#include "lib/os/listen.h"
 
 #include <bsd/sys/queue.h>
 #include <errno.h>

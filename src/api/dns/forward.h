@@ -10,8 +10,8 @@
  *
  * At most FORWARD_MAX queries are in flight; further ones get SERVFAIL immediately.
  */
-#include "base/buf.h"
-#include "base/time.h"
+#include "lib/base/buf.h"
+#include "lib/base/time.h"
 
 #include <sys/socket.h>
 

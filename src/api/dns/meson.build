@@ -18,7 +18,7 @@ kith_api_dns_sources = files(
     'zone.c',
 )
 kith_api_dns_deps = [
-    kith_base_dep, kith_client_dep, kith_daemon_dep, kith_os_dep, kith_query_dep, kith_store_dep, kith_wire_dep,
+    kith_base_dep, kith_client_dep, kith_daemon_dep, kith_os_dep, kith_api_query_dep, kith_store_dep, kith_wire_dep,
     threads,
 ]
 kith_api_dns = static_library(

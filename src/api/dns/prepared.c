@@ -1,8 +1,8 @@
 #include "api/dns/prepared.h"
 
 #include "api/dns/records.h"
-#include "query/query.h"
-#include "store/lookup_read.h"
+#include "api/query/query.h"
+#include "daemon/store/lookup_read.h"
 
 #include <stdio.h>
 #include <string.h>

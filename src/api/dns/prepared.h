@@ -1,8 +1,8 @@
 #ifndef KITH_DNS_PREPARED_H
 #define KITH_DNS_PREPARED_H
 /*
- * NAME.query.DOMAIN: the result of a prepared query (query/query.h), as addresses and SRV records. The query and the
- * services are read from the lookup file each time, because the result depends on several rows.
+ * NAME.query.DOMAIN: the result of a prepared query (api/query/query.h), as addresses and SRV records. The query and
+ * the services are read from the lookup file each time, because the result depends on several rows.
  */
 #include "api/dns/zone.h"
 

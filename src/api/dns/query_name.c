@@ -1,6 +1,6 @@
 #include "api/dns/query_name.h"
 
-#include "base/ascii.h"
+#include "lib/base/ascii.h"
 
 #include <ctype.h>
 #include <string.h>

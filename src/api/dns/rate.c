@@ -1,6 +1,6 @@
 #include "api/dns/rate.h"
 
-#include "base/mem.h"
+#include "lib/base/mem.h"
 
 #include <netinet/in.h>
 #include <string.h>

@@ -8,7 +8,7 @@
  * Each network has a bucket of one second's allowance, in a table of RATE_PLACES. On a collision the new network takes
  * the bucket over, full. A flood from many networks therefore only loosens the limit for others.
  */
-#include "base/time.h"
+#include "lib/base/time.h"
 
 #include <stdbool.h>
 #include <sys/socket.h>

@@ -1,7 +1,7 @@
 #include "api/dns/records.h"
 
-#include "store/lookup_format.h"
-#include "wire/effect.h"
+#include "core/wire/effect.h"
+#include "daemon/store/lookup_format.h"
 
 #include <arpa/inet.h>
 #include <stdio.h>

@@ -1,8 +1,8 @@
 #include "api/dns/respond.h"
 
 #include "api/dns/upstream.h"
-#include "base/buf.h"
-#include "base/mem.h"
+#include "lib/base/buf.h"
+#include "lib/base/mem.h"
 
 #include <string.h>
 

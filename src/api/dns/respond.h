@@ -14,8 +14,8 @@
  * DNSSEC, no zone transfer and no update. This module reads the lookup file, and uses no socket and no clock.
  */
 #include "api/dns/answer_cache.h"
-#include "base/time.h"
-#include "client/held.h"
+#include "client/libkith/held.h"
+#include "lib/base/time.h"
 
 #define RESPOND_OLD_US    (2 * KITH_SEC)
 #define RESPOND_OLD_TTL_S 1u

@@ -1,9 +1,9 @@
 #include "api/dns/streams.h"
 
 #include "api/dns/containers.h"
-#include "base/mem.h"
-#include "os/clock.h"
-#include "os/listen.h"
+#include "lib/base/mem.h"
+#include "lib/os/clock.h"
+#include "lib/os/listen.h"
 
 #include <bsd/sys/queue.h>
 #include <errno.h>

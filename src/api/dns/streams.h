@@ -10,7 +10,7 @@
  */
 #include "api/dns/dns_context.h"
 #include "api/dns/forward.h"
-#include "base/buf.h"
+#include "lib/base/buf.h"
 
 #define STREAMS_MAX       512
 #define STREAMS_IDLE_US   (10 * KITH_SEC)

@@ -6,7 +6,7 @@
  */
 #include "api/dns/dns_context.h"
 #include "api/dns/forward.h"
-#include "base/buf.h"
+#include "lib/base/buf.h"
 
 #define UDP_BATCH     64   /* datagrams of one system call */
 #define UDP_ROUNDS    8    /* batches before others have their turn */

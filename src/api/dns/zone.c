@@ -3,11 +3,11 @@
 #include "api/dns/prepared.h"
 #include "api/dns/query_name.h"
 #include "api/dns/records.h"
-#include "base/buf.h"
-#include "base/mem.h"
-#include "store/lookup_map.h"
-#include "store/lookup_read.h"
-#include "wire/shown.h"
+#include "core/wire/shown.h"
+#include "daemon/store/lookup_map.h"
+#include "daemon/store/lookup_read.h"
+#include "lib/base/buf.h"
+#include "lib/base/mem.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -59,7 +59,7 @@ static struct lookup_name zone_name(const struct query_name *asked, char room[ZO
     return lookup_name(ZONE_NAME_SPACE, strlen(ZONE_NAME_SPACE), name.text, name.len);
 }
 
-/* The cluster that is asked for is joined: it is there by its name alone (control/endpoints/remotes.h). */
+/* The cluster that is asked for is joined: it is there by its name alone (core/control/endpoints/remotes.h). */
 static bool zone_name_has_cluster(const struct lookup_map *map, const struct query_name *asked)
 {
     struct query_name bare = {.name = {"", 0}, .cluster = asked->cluster};

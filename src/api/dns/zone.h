@@ -1,15 +1,15 @@
 #ifndef KITH_DNS_ZONE_H
 #define KITH_DNS_ZONE_H
 /*
- * The records for a name, read from the lookup file (store/lookup_map.h) like any other reader does, so that the peer
- * thread is not involved and nothing is stored twice. Pure, except for reading that memory.
+ * The records for a name, read from the lookup file (daemon/store/lookup_map.h) like any other reader does, so that the
+ * peer thread is not involved and nothing is stored twice. Pure, except for reading that memory.
  *
  *     A, AAAA    of a service: the addresses of its healthy endpoints, each once. An address that is a name: CNAME,
  *                where there is no other
  *                through the mesh (NAME.mesh.DOMAIN): the service's own address on this host, SRV with its port
  *     SRV        a record for each port of a healthy endpoint; the target is HEX.addr.DOMAIN (query_name.h)
- *     TXT        of a service: a record for each endpoint, with instance=, node=, addr=, port=, port_name=, tag=;
- *                of a member: id=, name=, state=, and its tags as K=V
+ *     TXT        of a service: a record for each endpoint, with instance=, node=, addr=, port=, port_name=, tag=; of a
+ *                member: id=, name=, state=, and its tags as K=V
  *     PTR        of an address: the members there
  *     SOA, NS    of the zone; its server is ns.DOMAIN, this peer; the serial is the lookup file's index
  *     ANY        HINFO "RFC8482", whatever there is

@@ -1,10 +1,10 @@
 #include "api/model/directory.h"
 
-#include "base/mem.h"
-#include "flags/flag_words.h"
-#include "store/lookup_map.h"
-#include "wire/effect.h"
-#include "wire/shown.h"
+#include "core/flags/flag_words.h"
+#include "core/wire/effect.h"
+#include "core/wire/shown.h"
+#include "daemon/store/lookup_map.h"
+#include "lib/base/mem.h"
 
 #include <string.h>
 

@@ -21,9 +21,9 @@
  * Older and unknown names have the counter's value from when the oldest was dropped.
  */
 #include "api/model/fingerprint.h"
-#include "auth/authority.h"
-#include "base/arena.h"
-#include "base/tree.h"
+#include "core/auth/authority.h"
+#include "lib/base/arena.h"
+#include "lib/base/tree.h"
 
 #include <bsd/sys/queue.h>
 
@@ -81,7 +81,7 @@ TAILQ_HEAD(dir_gone, dir_name);
 /* What connects it with the rest; `arg` goes with each call. */
 struct directory_host {
     void (*woken)(void *arg, struct watcher *w);
-    /* Reads the service from the lookup file (store/lookup_read.h). 0, or an enum lookup_problem. */
+    /* Reads the service from the lookup file (daemon/store/lookup_read.h). 0, or an enum lookup_problem. */
     int (*read)(void *arg, struct bytes name, struct arena *mem, struct lookup_service *ret);
     void *arg;
 };

@@ -1,8 +1,8 @@
 #include "api/model/event_feed.h"
 
-#include "base/mem.h"
-#include "http/ask.h"
-#include "view/reply_fields.h"
+#include "api/http/ask.h"
+#include "formats/view/reply_fields.h"
+#include "lib/base/mem.h"
 
 #define WITHIN_US (10 * KITH_SEC)
 

@@ -8,7 +8,7 @@
  * Other clients start with the next event, and are notified of that. A position is the peer's event number plus an
  * offset that increases with each start of the daemon, so positions from an earlier start are recognized.
  */
-#include "http/exchange.h"
+#include "api/http/exchange.h"
 
 #include <bsd/sys/queue.h>
 

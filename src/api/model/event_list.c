@@ -1,6 +1,6 @@
 #include "api/model/event_list.h"
 
-#include "base/mem.h"
+#include "lib/base/mem.h"
 
 #include <ctype.h>
 #include <string.h>

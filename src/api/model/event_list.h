@@ -2,8 +2,8 @@
 #define KITH_HTTP_EVENT_LIST_H
 /*
  * The latest EVENTS_MAX events that this host received, for /v1/event/list, in memory only and in order of arrival.
- * Events are messages of a topic (gossip/topics/topics.h): each arrives at most once, and those sent while this host
- * was away are lost. Pure; single-threaded.
+ * Events are messages of a topic (core/gossip/topics/topics.h): each arrives at most once, and those sent while this
+ * host was away are lost. Pure; single-threaded.
  *
  * The whole list is one resource, and the events of each name are another. An index changes when an event arrives or is
  * evicted. A name is watched from its first query, up to EVENTS_NAMES_MAX names. The least recently queried name

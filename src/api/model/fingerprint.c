@@ -1,8 +1,8 @@
 #include "api/model/fingerprint.h"
 
-#include "base/buf.h"
-#include "base/mem.h"
-#include "store/lookup_format.h"
+#include "daemon/store/lookup_format.h"
+#include "lib/base/buf.h"
+#include "lib/base/mem.h"
 
 #include <inttypes.h>
 #include <stdio.h>

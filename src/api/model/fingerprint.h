@@ -7,8 +7,8 @@
  *
  * The distance of an endpoint, and the order that results from it, are not included.
  */
-#include "base/arena.h"
-#include "wire/effect.h"
+#include "core/wire/effect.h"
+#include "lib/base/arena.h"
 
 #define FINGERPRINT_HEALTHS (ENDPOINT_HEALTH_CRITICAL + 1)
 

@@ -1,7 +1,7 @@
 #include "api/model/key_cache.h"
 
-#include "base/hlc.h"
-#include "base/mem.h"
+#include "lib/base/hlc.h"
+#include "lib/base/mem.h"
 
 struct key_cache_view {
     TREE_ENTRY(key_cache_view) by_question;

@@ -28,7 +28,7 @@ web_files = custom_target(
     ],
     depend_files: web_pages,
 )
-kith_api_ui_deps = [kith_http_dep, kith_daemon_dep, kith_wire_dep, kith_base_dep]
+kith_api_ui_deps = [kith_api_http_dep, kith_daemon_dep, kith_wire_dep, kith_base_dep]
 kith_api_ui = static_library(
     'kith_api_ui',
     files('web.c'),

@@ -1,11 +1,11 @@
 #include "api/ui/web.h"
 
+#include "api/http/exchange.h"
+#include "api/http/http_auth.h"
+#include "api/http/session.h"
 #include "api/ui/files.h"
-#include "base/json_writer.h"
-#include "http/exchange.h"
-#include "http/http_auth.h"
-#include "http/session.h"
-#include "os/clock.h"
+#include "lib/base/json_writer.h"
+#include "lib/os/clock.h"
 
 #include <string.h>
 

@@ -6,10 +6,10 @@
  * The files are public and contain nothing about the cluster. They are sent as they are embedded in the program, with
  * gzip, which every browser accepts. Any other path below /ui/ is a client-side route, and gets the page.
  *
- * To sign in, a browser sends a token once. It gets a cookie (http/session.h) that scripts cannot read, and a key
+ * To sign in, a browser sends a token once. It gets a cookie (api/http/session.h) that scripts cannot read, and a key
  * without which the cookie is not valid. From other hosts, signing in needs TLS, as changes do.
  */
-#include "http/route.h"
+#include "api/http/route.h"
 
 extern const struct route_table web_routes;
 

@@ -1,11 +1,11 @@
 /* Kith's own API: who may do what (docs/guides/secure/rbac.md). */
+#include "api/http/login.h"
 #include "api/v1/native.h"
 #include "api/v1/native_ask.h"
-#include "auth/access_text.h"
-#include "http/login.h"
-#include "spec/role_file.h"
-#include "spec/units.h"
-#include "store/identity.h"
+#include "core/auth/access_text.h"
+#include "daemon/store/identity.h"
+#include "formats/spec/role_file.h"
+#include "formats/spec/units.h"
 
 /* ---- who may what ---- */
 

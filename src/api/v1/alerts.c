@@ -4,9 +4,9 @@
  */
 #include "api/v1/native.h"
 #include "api/v1/native_ask.h"
-#include "spec/alert_file.h"
-#include "spec/heal_file.h"
-#include "spec/units.h"
+#include "formats/spec/alert_file.h"
+#include "formats/spec/heal_file.h"
+#include "formats/spec/units.h"
 
 /* ---- alerts ---- */
 

@@ -1,8 +1,8 @@
 /* The audit log by HTTP (docs/guides/secure/audit-log.md): one host's at a time. */
-#include "wire/gen/audit.h"
+#include "core/wire/gen/audit.h"
 #include "api/v1/native.h"
 #include "api/v1/native_ask.h"
-#include "view/audit_fields.h"
+#include "formats/view/audit_fields.h"
 
 static void show_page(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {

@@ -1,8 +1,8 @@
 /* Kith's own API: batches, the undo of commands, references and the registry (docs/guides/operate/undo-changes.md). */
 #include "api/v1/native.h"
 #include "api/v1/native_ask.h"
-#include "spec/batch_file.h"
-#include "spec/service_file.h"
+#include "formats/spec/batch_file.h"
+#include "formats/spec/service_file.h"
 
 /* What a batch has that cannot be found from here; NULL: nothing. */
 static const char *out_of_reach(const struct batch_file *file)

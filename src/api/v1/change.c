@@ -1,9 +1,9 @@
 /* Kith's own API: what changes something. Each is the message that `kith` sends, and the peer asks who may. */
 #include "api/v1/native.h"
 #include "api/v1/native_ask.h"
-#include "spec/keys/function_keys.h"
-#include "spec/service_file.h"
-#include "wire/gen/bridge.h"
+#include "core/wire/gen/bridge.h"
+#include "formats/spec/keys/function_keys.h"
+#include "formats/spec/service_file.h"
 
 #include <inttypes.h>
 #include <stdio.h>

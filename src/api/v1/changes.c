@@ -1,7 +1,7 @@
 /* Kith's own API: what changes, as it does. */
+#include "api/http/messages.h"
 #include "api/v1/native.h"
 #include "api/v1/native_ask.h"
-#include "http/messages.h"
 
 /* Where it goes on: 0; TARGET_ABSENT: with all; TARGET_BAD. */
 static int read_position(const struct exchange *x, bool happenings, uint64_t *ret)

@@ -1,21 +1,21 @@
 /*
- * Compose files over HTTP. A worker (http/worker.h) reads the file and resolves its images.
+ * Compose files over HTTP. A worker (api/http/worker.h) reads the file and resolves its images.
  *
  * A deploy takes the steps of `kith deploy`: get_stacks for the digests in use, the worker that loads, get_pushed, the
  * worker that resolves, get_plan, and apply.
  */
+#include "api/http/http_auth.h"
+#include "api/http/worker.h"
 #include "api/v1/compose_request.h"
 #include "api/v1/native.h"
 #include "api/v1/native_ask.h"
-#include "base/name_syntax.h"
-#include "compose/deployment.h"
-#include "compose/model_json.h"
-#include "http/http_auth.h"
-#include "http/worker.h"
-#include "image/image_inspect.h"
-#include "os/clock.h"
-#include "wire/gen/push.h"
-#include "wire/text.h"
+#include "core/wire/gen/push.h"
+#include "core/wire/text.h"
+#include "formats/compose/deployment.h"
+#include "formats/compose/model_json.h"
+#include "lib/base/name_syntax.h"
+#include "lib/os/clock.h"
+#include "workload/image/image_inspect.h"
 
 #include <stdlib.h>
 #include <string.h>

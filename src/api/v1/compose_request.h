@@ -1,9 +1,9 @@
 #ifndef KITH_API_V1_COMPOSE_REQUEST_H
 #define KITH_API_V1_COMPOSE_REQUEST_H
 /* The JSON body of a request that has a Compose file, with the options of `kith deploy`. */
-#include "compose/standalone.h"
-#include "compose/translate.h"
-#include "http/exchange.h"
+#include "api/http/exchange.h"
+#include "formats/compose/standalone.h"
+#include "formats/compose/translate.h"
 
 #define COMPOSE_REQUEST_LIST_MAX 32u /* profiles, ignored keys, or rules for ports */
 

@@ -5,10 +5,10 @@
  */
 #include "api/v1/native.h"
 #include "api/v1/native_ask.h"
-#include "client/held.h"
-#include "jsonschema/json_exact.h"
-#include "store/lookup_flag.h"
-#include "view/flag_fields.h"
+#include "client/libkith/held.h"
+#include "daemon/store/lookup_flag.h"
+#include "formats/view/flag_fields.h"
+#include "lib/jsonschema/json_exact.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -2,8 +2,8 @@
  * (docs/guides/deploy/feature-flags.md). */
 #include "api/v1/native.h"
 #include "api/v1/native_ask.h"
-#include "flags/flag_tally.h"
-#include "spec/flag_file.h"
+#include "core/flags/flag_tally.h"
+#include "formats/spec/flag_file.h"
 
 #include <math.h>
 

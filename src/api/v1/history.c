@@ -1,10 +1,10 @@
 /* GET /api/v1/history: docs/guides/operate/monitoring.md. */
+#include "api/http/target.h"
 #include "api/v1/native.h"
 #include "api/v1/native_ask.h"
-#include "http/target.h"
-#include "os/clock.h"
-#include "spec/units.h"
-#include "view/view_history.h"
+#include "formats/spec/units.h"
+#include "formats/view/view_history.h"
+#include "lib/os/clock.h"
 
 /* Unix milliseconds, or so long ago. False: neither, and the answer says so. Not given: 0. */
 static bool read_time(struct exchange *x, const char *name, int64_t *ret)

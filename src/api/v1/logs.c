@@ -1,11 +1,11 @@
 /* Kith's own API: the output of instances. */
 #include "api/v1/native.h"
 #include "api/v1/native_ask.h"
-#include "os/clock.h"
-#include "spec/units.h"
-#include "view/rfc3339.h"
-#include "view/view_logs.h"
-#include "wire/text.h"
+#include "core/wire/text.h"
+#include "formats/spec/units.h"
+#include "formats/view/rfc3339.h"
+#include "formats/view/view_logs.h"
+#include "lib/os/clock.h"
 
 /* ---- as text ---- */
 

@@ -1,11 +1,11 @@
 /* Kith's own API: what the peer is asked about, as `kith` asks it. */
 #include "api/v1/native.h"
 #include "api/v1/native_ask.h"
-#include "view/view.h"
-#include "wire/gen/bridge.h"
-#include "wire/gen/graph.h"
-#include "wire/gen/health.h"
-#include "wire/text.h"
+#include "core/wire/gen/bridge.h"
+#include "core/wire/gen/graph.h"
+#include "core/wire/gen/health.h"
+#include "core/wire/text.h"
+#include "formats/view/view.h"
 
 #define COMMANDS_MAX 1000u /* the newest are what a list is made of */
 

@@ -1,8 +1,8 @@
 #include "api/v1/message.h"
 
-#include "http/target.h"
-#include "wire/text.h"
-#include "wire/wire.h"
+#include "api/http/target.h"
+#include "core/wire/text.h"
+#include "core/wire/wire.h"
 
 #include <string.h>
 
@@ -139,7 +139,7 @@ static int read_one(struct reader *r, const struct wire_field *f, void *p, const
 
 /* ---- lists ---- */
 
-/* As they are shown (view/column.h): two fields, the first of them a text. */
+/* As they are shown (formats/view/column.h): two fields, the first of them a text. */
 static bool is_pair(const struct wire_field *f)
 {
     return f->list && f->type == WIRE_T_STRUCT && f->sub->fields_n == 2 &&

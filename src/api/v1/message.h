@@ -9,9 +9,9 @@
  * as for `kith --ack`. Numbers and bools may also be strings ("3", "true", "" for true), as query parameters are. null
  * is the same as absent. Bounds are checked last, by the table (wire_check()).
  */
-#include "base/arena.h"
-#include "base/buf.h"
-#include "wire/value.h"
+#include "core/wire/value.h"
+#include "lib/base/arena.h"
+#include "lib/base/buf.h"
 
 #include <jansson.h>
 

@@ -2,9 +2,9 @@
 
 #include "api/v1/metrics_data.h"
 #include "api/v1/metrics_json.h"
-#include "base/ascii.h"
-#include "os/clock.h"
-#include "wire/frame.h"
+#include "core/wire/frame.h"
+#include "lib/base/ascii.h"
+#include "lib/os/clock.h"
 
 #include <dirent.h>
 #include <inttypes.h>

@@ -7,7 +7,7 @@
  * Names are derived by rule, so that they are stable: `gossip.probes_sent` is kith_gossip_probes_sent_total, one marked
  * *now* has no _total, `lane.member.queued` is kith_lane_queued{lane="member"}, and `..._us` is in seconds.
  */
-#include "http/exchange.h"
+#include "api/http/exchange.h"
 
 void metrics_show(struct exchange *x);
 /* The same where Consul's agent has it: in JSON (metrics_json.h), unless `format` is prometheus. */

@@ -1,7 +1,7 @@
 #include "api/v1/metrics_data.h"
 
 #include "api/v1/metrics.h"
-#include "view/metric_families.h"
+#include "formats/view/metric_families.h"
 
 #include <inttypes.h>
 

@@ -1,6 +1,6 @@
 #include "api/v1/metrics_json.h"
 
-#include "base/json_writer.h"
+#include "lib/base/json_writer.h"
 
 #include <stdio.h>
 #include <stdlib.h>

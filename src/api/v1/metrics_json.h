@@ -7,8 +7,8 @@
  * A gauge has its Value; a counter its Count, rounded down, and its Sum; a histogram is one of the Samples, with Count,
  * Sum and Mean. All count since the daemon's start, where Consul counts in intervals of ten seconds.
  */
-#include "base/buf.h"
-#include "base/time.h"
+#include "lib/base/buf.h"
+#include "lib/base/time.h"
 
 /* `text` as metrics.h writes it. */
 void metrics_json(struct buf *out, struct bytes text, kith_time wall_us);

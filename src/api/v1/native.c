@@ -1,9 +1,9 @@
 #include "api/v1/native.h"
 
+#include "api/http/show.h"
 #include "api/v1/native_ask.h"
-#include "base/json_writer.h"
-#include "http/show.h"
-#include "spec/service_write.h"
+#include "formats/spec/service_write.h"
+#include "lib/base/json_writer.h"
 
 #include <stdlib.h>
 

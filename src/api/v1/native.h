@@ -6,7 +6,7 @@
  * and a request with that value as `index` returns when it changes, or after `wait` (5m). Everything else goes to the
  * peer (native_ask.h).
  */
-#include "http/exchange.h"
+#include "api/http/exchange.h"
 
 /* Reads of the directory. Of lists, part can be asked for: pick.h. Members with `full` are what the peer says of them,
  * with load and distance. */

@@ -1,12 +1,12 @@
 #include "api/v1/native_ask.h"
 
+#include "api/http/session.h"
+#include "api/http/worker.h"
 #include "api/v1/message.h"
-#include "http/session.h"
-#include "http/worker.h"
-#include "jsonschema/json_exact.h"
-#include "spec/encoding.h"
-#include "view/reply_fields.h"
-#include "wire/frame.h"
+#include "core/wire/frame.h"
+#include "formats/spec/encoding.h"
+#include "formats/view/reply_fields.h"
+#include "lib/jsonschema/json_exact.h"
 
 #include <string.h>
 

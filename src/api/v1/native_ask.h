@@ -2,15 +2,15 @@
 #define KITH_NATIVE_ASK_H
 /*
  * Serves the commands of `kith` over HTTP: the same message goes to the peer, and its response is rendered by the same
- * definitions (view/reply_fields.h), so no command is implemented twice. For changes, the message's fields come from
- * the JSON body and the query parameters (message.h). For reads, the handler sets them.
+ * definitions (formats/view/reply_fields.h), so no command is implemented twice. For changes, the message's fields come
+ * from the JSON body and the query parameters (message.h). For reads, the handler sets them.
  *
  * All reads support `wait` (exchange_waits()).
  *
  * `timeout` (default 10s, at most 2m) is how long any request waits for the peer's response.
  */
 #include "api/v1/pick.h"
-#include "spec/errors.h"
+#include "formats/spec/errors.h"
 
 #define NATIVE_TIMEOUT_MAX_US (2 * KITH_MIN)
 #define NATIVE_INLINE_BYTES   (16u << 10)
@@ -29,8 +29,8 @@ bool native_read_object(struct exchange *x, const struct wire_struct *type, void
                         const json_t *object);
 
 /* Parses the body as a YAML or JSON file into the `size` bytes at `ret`. False: the handler returns. Then either the
- * errors are the response, or the body exceeds NATIVE_INLINE_BYTES: a worker (http/worker.h) parses it, and the handler
- * is called again. */
+ * errors are the response, or the body exceeds NATIVE_INLINE_BYTES: a worker (api/http/worker.h) parses it, and the
+ * handler is called again. */
 bool native_file(struct exchange *x, spec_reader *reader, void *ret, size_t size);
 
 /* Asks the peer; 400 when the message breaks the bounds of its table. */

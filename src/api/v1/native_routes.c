@@ -3,7 +3,7 @@
 #include "api/v1/metrics.h"
 #include "api/v1/native.h"
 #include "api/v1/native_ask.h"
-#include "wire/frame.h"
+#include "core/wire/frame.h"
 
 #include <string.h>
 
@@ -57,6 +57,6 @@ static void send_plain_request(struct exchange *x)
     arena_deinit(&mem);
 }
 
-#include "wire/gen/routes.inc"
+#include "core/wire/gen/routes.inc"
 
 const struct route_table native_routes = {routes, sizeof(routes) / sizeof(routes[0])};

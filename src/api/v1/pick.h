@@ -12,7 +12,7 @@
  *
  * Labels of an item are its tags and meta, those of the member that it is on (`node`), and those of its service.
  */
-#include "http/exchange.h"
+#include "api/http/exchange.h"
 
 #include <jansson.h>
 

@@ -1,6 +1,6 @@
 /* GET /api/v1/prometheus: what Prometheus' http_sd_configs wants to hear. */
 #include "api/v1/native.h"
-#include "base/json_writer.h"
+#include "lib/base/json_writer.h"
 
 #include <string.h>
 

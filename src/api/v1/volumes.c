@@ -1,8 +1,8 @@
 /* Named volumes. */
 #include "api/v1/native.h"
 #include "api/v1/native_ask.h"
-#include "wire/gen/snapshot.h"
-#include "wire/gen/volume.h"
+#include "core/wire/gen/snapshot.h"
+#include "core/wire/gen/volume.h"
 
 static void change(struct exchange *x, enum volume_action action)
 {

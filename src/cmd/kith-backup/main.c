@@ -1,14 +1,14 @@
 /*
- * kith-backup DATA KITH_RUN: one task of a backup or a restore, for kithd (src/control/storage/backup_runs.h).
+ * kith-backup DATA KITH_RUN: one task of a backup or a restore, for kithd (src/core/control/storage/backup_runs.h).
  *
  * Descriptor 3 is a file with a backup_order, which is replaced with the result. After a failure the exit status is 1,
  * and the standard error has one line with the reason.
  */
-#include "backup/backup_task.h"
+#include "core/pki/keys.h"
+#include "core/wire/text.h"
 #include "daemon/transfer/program.h"
-#include "os/file.h"
-#include "pki/keys.h"
-#include "wire/text.h"
+#include "lib/os/file.h"
+#include "workload/storage/backup_task.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,11 +1,11 @@
 /* `kith call` and `kith functions`. */
-#include "bus/rpc/daemon/bus_caller.h"
+#include "addons/bus/rpc/daemon/bus_caller.h"
 #include "cmd/kith-bus/bus_verbs.h"
 #include "cmd/kith/object.h"
-#include "jsonschema/json_exact.h"
-#include "os/file.h"
-#include "spec/encoding.h"
-#include "view/view_yaml.h"
+#include "formats/spec/encoding.h"
+#include "formats/view/view_yaml.h"
+#include "lib/jsonschema/json_exact.h"
+#include "lib/os/file.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,8 +1,8 @@
 /* `kith bridge export` with streams or queues: the same, and a warning for each name that would export nothing. Only
  * the message bus knows which there are. */
 #include "cmd/kith-bus/bus_verbs.h"
-#include "control/catalog/patterns.h"
-#include "wire/gen/bridge.h"
+#include "core/control/catalog/patterns.h"
+#include "core/wire/gen/bridge.h"
 
 /* Whether a stream, or a queue, has a name like this. */
 static bool is_there(const json_t *streams, struct bytes pattern, bool queue)

@@ -1,14 +1,14 @@
 /* `kith send` and `kith receive`. */
-#include "base/base64.h"
-#include "base/mem.h"
-#include "base/subject.h"
-#include "bus/queues/bus_receive.h"
-#include "bus/queues/bus_send.h"
+#include "addons/bus/queues/bus_receive.h"
+#include "addons/bus/queues/bus_send.h"
 #include "cmd/kith-bus/bus_verbs.h"
 #include "cmd/kith/object.h"
-#include "view/safe.h"
-#include "view/view_yaml.h"
-#include "wire/text.h"
+#include "core/wire/text.h"
+#include "formats/view/safe.h"
+#include "formats/view/view_yaml.h"
+#include "lib/base/base64.h"
+#include "lib/base/mem.h"
+#include "lib/base/subject.h"
 
 #include <string.h>
 #include <unistd.h>

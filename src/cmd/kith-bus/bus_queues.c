@@ -1,9 +1,9 @@
 /* The commands of `kith stream` and `kith queue`. */
-#include "base/subject.h"
 #include "cmd/kith-bus/bus_verbs.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/object.h"
-#include "spec/units.h"
+#include "formats/spec/units.h"
+#include "lib/base/subject.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,12 +1,12 @@
 /* `kith rule`: which rules there are, and changing them while they run. */
-#include "base/subject.h"
-#include "bus/rules/daemon/bus_rule.h"
+#include "addons/bus/rules/daemon/bus_rule.h"
+#include "client/deploy/service_files.h"
 #include "cmd/kith-bus/bus_verbs.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/object.h"
-#include "deploy/service_files.h"
-#include "view/safe.h"
-#include "view/view_yaml.h"
+#include "formats/view/safe.h"
+#include "formats/view/view_yaml.h"
+#include "lib/base/subject.h"
 
 #include <inttypes.h>
 #include <stdio.h>

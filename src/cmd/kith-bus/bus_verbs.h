@@ -6,7 +6,7 @@
  *
  * Functions return the exit status, and have reported any error.
  */
-#include "bus/queues/bus_streams.h"
+#include "addons/bus/queues/bus_streams.h"
 #include "cmd/kith/kith.h"
 
 int bus_cmd_show(struct kith *k);

@@ -1,8 +1,8 @@
 /* Finds the daemon's HTTP API and a token, from the command line and the environment. */
-#include "base/default_ports.h"
+#include "client/connection/operator_dir.h"
 #include "cmd/kith-earn/earn_verbs.h"
 #include "cmd/kith/ask.h"
-#include "connection/operator_dir.h"
+#include "lib/base/default_ports.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,12 +1,12 @@
 /* The verbs of `kith earn` that only look. */
 #include "cmd/kith-earn/earn_verbs.h"
 
-#include "base/mem.h"
+#include "addons/earn/daemon/earn_settings.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/object.h"
-#include "earn/daemon/earn_settings.h"
-#include "view/column.h"
-#include "view/safe.h"
+#include "formats/view/column.h"
+#include "formats/view/safe.h"
+#include "lib/base/mem.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,12 +1,12 @@
 /* The program `kith-earn`: which function does which verb, and the verbs that change something. */
 #include "cmd/kith-earn/earn_verbs.h"
 
+#include "addons/earn/daemon/earn_settings.h"
+#include "addons/earn/raw_json.h"
 #include "cmd/kith/ask.h"
-#include "earn/daemon/earn_settings.h"
-#include "earn/raw_json.h"
-#include "os/curl_calls.h"
-#include "spec/units.h"
-#include "view/rfc3339.h"
+#include "formats/spec/units.h"
+#include "formats/view/rfc3339.h"
+#include "lib/os/curl_calls.h"
 
 #include <limits.h>
 #include <pwd.h>

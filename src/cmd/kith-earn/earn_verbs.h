@@ -1,8 +1,8 @@
 #ifndef KITH_CMD_EARN_VERBS_H
 #define KITH_CMD_EARN_VERBS_H
 /* The commands of `kith earn`. Functions return the exit status, and have reported any error. */
+#include "addons/earn/daemon/earn_serve.h"
 #include "cmd/kith/kith.h"
-#include "earn/daemon/earn_serve.h"
 
 int api_find(struct api_place *ret, struct kith *k);
 

@@ -1,30 +1,30 @@
 /*
- * kith-image: brings an image into a host's store (runtime/images.h), with skopeo and umoci; or an artifact.
+ * kith-image: brings an image into a host's store (workload/runtime/images.h), with skopeo and umoci; or an artifact.
  *
  *     kith-image STORE REFERENCE MOST_BYTES
  *     kith-image copy STORE REFERENCE MOST_BYTES   the same without the registry; kithd runs it for a second copy
  *     kith-image serve STORE REFERENCE MOST_BYTES  sends it to another host; without a reference it resolves tags
- *     kith-image accept STORE MOST_BYTES         stores what a client pushes, see image/image_accept.h
- *     kith-image resolve STORE                   resolves tags for a client, see image/image_resolve.h
+ *     kith-image accept STORE MOST_BYTES         stores what a client pushes, see workload/image/image_accept.h
+ *     kith-image resolve STORE                   resolves tags for a client, see workload/image/image_resolve.h
  *     kith-image cdi NAME...                     prints what CDI devices add to a container
  *     kith-image get URL FILE                    is run by the former for an artifact
  *     kith-image unzstd FROM TO                  is run by the former for a zstd layer
- *     kith-image sweep STORE LOGS                removes all that nothing runs, see runner/disk_space.h
+ *     kith-image sweep STORE LOGS                removes all that nothing runs, see workload/runner/disk_space.h
  *     kith-image seccomp STORE CAPABILITIES      writes the seccomp filter for this set, given in hexadecimal
  *
  * kith-run calls it. It reports its progress on stdout, line by line. After a failure the last line has the reason. The
  * exit status is 1 if the image is missing or invalid, and 2 if another host might succeed.
  */
 #include "daemon/transfer/program.h"
-#include "image/image_accept.h"
-#include "image/image_artifact.h"
-#include "image/image_cdi.h"
-#include "image/image_compression.h"
-#include "image/image_resolve.h"
-#include "image/image_store.h"
-#include "image/image_sweep.h"
-#include "image/image_tool.h"
-#include "runtime/images.h"
+#include "workload/image/image_accept.h"
+#include "workload/image/image_artifact.h"
+#include "workload/image/image_cdi.h"
+#include "workload/image/image_compression.h"
+#include "workload/image/image_resolve.h"
+#include "workload/image/image_store.h"
+#include "workload/image/image_sweep.h"
+#include "workload/image/image_tool.h"
+#include "workload/runtime/images.h"
 
 #include <fcntl.h>
 #include <signal.h>

@@ -1,6 +1,6 @@
-/* kith-init: the first process of a container. See runner/init/init.h. */
-#include "runner/init/init.h"
-#include "runtime/init_call.h"
+/* kith-init: the first process of a container. See workload/runner/init/init.h. */
+#include "workload/runner/init/init.h"
+#include "workload/runtime/init_call.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,8 +1,8 @@
 /*
- * kith-profile PID MS [FAMILY]: prints a profile of a process (profiler/sampler.h), and of all that descend from the
- * process FAMILY. kithd runs it for `kith profile`; libdw is loaded by nothing else.
+ * kith-profile PID MS [FAMILY]: prints a profile of a process (addons/profiler/sampler.h), and of all that descend from
+ * the process FAMILY. kithd runs it for `kith profile`; libdw is loaded by nothing else.
  */
-#include "profiler/sampler.h"
+#include "addons/profiler/sampler.h"
 
 #include <limits.h>
 #include <signal.h>

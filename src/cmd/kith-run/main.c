@@ -1,29 +1,29 @@
 /*
  * kith-run: supervises one instance for kithd, and has the tools that kithd runs in a process of their own.
  *
- *     kith-run DIR                          runs an instance, see runner/supervisor.h
- *     kith-run check USER DIR PROGRAM...    runs a health check, see runner/check.h
+ *     kith-run DIR                          runs an instance, see workload/runner/supervisor.h
+ *     kith-run check USER DIR PROGRAM...    runs a health check, see workload/runner/check.h
  *     kith-run join INSTANCE check ...      the same in the cgroup of a confined instance
- *     kith-run connect PID ADDRESS PORT     carries a connection of `kith forward`, see runner/connect.h
- *     kith-run call BOX PROGRAM...          runs a program in a container, see runner/call.h
- *     kith-run measure DIR...               prints the sizes of directories, see runner/disk_space.h
- *     kith-run clean DATA                   makes room on a full disk, see runner/disk_space.h
- *     kith-run probe DATA IMAGE_BYTES       checks that an instance could start, see runner/probe.h
- *     kith-run rsh HOST COMMAND...          is rsync's remote shell, see runner/rsh.h
- *     kith-run address ADDRESS ...          holds a floating address, see runner/floating.h
- *     kith-run sync ARCHIVE VOLUME          copies files into a volume, see runner/volume_sync.h
+ *     kith-run connect PID ADDRESS PORT     carries a connection of `kith forward`, see workload/runner/connect.h
+ *     kith-run call BOX PROGRAM...          runs a program in a container, see workload/runner/call.h
+ *     kith-run measure DIR...               prints the sizes of directories, see workload/runner/disk_space.h
+ *     kith-run clean DATA                   makes room on a full disk, see workload/runner/disk_space.h
+ *     kith-run probe DATA IMAGE_BYTES       checks that an instance could start, see workload/runner/probe.h
+ *     kith-run rsh HOST COMMAND...          is rsync's remote shell, see workload/runner/rsh.h
+ *     kith-run address ADDRESS ...          holds a floating address, see workload/runner/floating.h
+ *     kith-run sync ARCHIVE VOLUME          copies files into a volume, see workload/runner/volume_sync.h
  */
-#include "runner/call.h"
-#include "runner/check.h"
-#include "runner/connect.h"
-#include "runner/disk_space.h"
-#include "runner/fetch.h"
-#include "runner/floating.h"
-#include "runner/probe.h"
-#include "runner/rsh.h"
-#include "runner/supervisor.h"
-#include "runner/volume_sync.h"
-#include "runtime/confine.h"
+#include "workload/runner/call.h"
+#include "workload/runner/check.h"
+#include "workload/runner/connect.h"
+#include "workload/runner/disk_space.h"
+#include "workload/runner/fetch.h"
+#include "workload/runner/floating.h"
+#include "workload/runner/probe.h"
+#include "workload/runner/rsh.h"
+#include "workload/runner/supervisor.h"
+#include "workload/runner/volume_sync.h"
+#include "workload/runtime/confine.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,9 +1,9 @@
 /*
  * kith-sim: runs clusters in a virtual world and says whether they kept their promises. See sim/world.h.
  */
-#include "base/mem.h"
-#include "base/plant.h"
-#include "pki/keys.h"
+#include "core/pki/keys.h"
+#include "lib/base/mem.h"
+#include "lib/base/plant.h"
 #include "sim/churn_check.h"
 #include "sim/io/sim_latency.h"
 #include "sim/io/sim_report.h"

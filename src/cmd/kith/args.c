@@ -1,9 +1,9 @@
 #include "cmd/kith/args.h"
 
-#include "base/nearest.h"
-#include "os/clock.h"
-#include "spec/units.h"
-#include "view/rfc3339.h"
+#include "formats/spec/units.h"
+#include "formats/view/rfc3339.h"
+#include "lib/base/nearest.h"
+#include "lib/os/clock.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -4,8 +4,8 @@
  * The command line of `kith` as data. Flags may appear anywhere; `--flag VALUE`, `--flag=VALUE`, `-f VALUE` and
  * `-fVALUE` are the same; what follows `--` is not a flag. Which flags a command takes is checked by kith.c.
  */
-#include "base/buf.h"
-#include "view/view.h"
+#include "formats/view/view.h"
+#include "lib/base/buf.h"
 
 #define ARGS_WORDS_MAX 600
 #define ARGS_LIST_MAX  32

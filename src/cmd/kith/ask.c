@@ -1,9 +1,9 @@
 #include "cmd/kith/ask.h"
 
+#include "client/connection/operator_dir.h"
+#include "client/connection/suggest.h"
 #include "cmd/kith/short_names.h"
-#include "connection/operator_dir.h"
-#include "connection/suggest.h"
-#include "spec/units.h"
+#include "formats/spec/units.h"
 
 #include <limits.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 #ifndef KITH_CMD_KITH_ASK_H
 #define KITH_CMD_KITH_ASK_H
 /*
- * Configures k->conn from the command line, and has short forms of connection/connection.h for commands.
+ * Configures k->conn from the command line, and has short forms of client/connection/connection.h for commands.
  *
  * The first of these selects the daemon: -a, --context, $KITH_ADDR, $KITH_CONTEXT, the current context, the local
  * socket. A context that is named also supplies the keys for -a and $KITH_ADDR. The current one does not.

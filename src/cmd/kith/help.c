@@ -1,8 +1,8 @@
 #include "cmd/kith/help.h"
 
-#include "base/nearest.h"
 #include "cmd/kith/aliases.h"
 #include "cmd/kith/groups.h"
+#include "lib/base/nearest.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,13 +1,13 @@
 /* The commands that run programs in instances or connect to them: jobs, run, exec and forward. */
-#include "admin/log_feed.h"
+#include "client/admin/log_feed.h"
+#include "client/connection/exec_session.h"
+#include "client/connection/port_forward.h"
+#include "client/deploy/one_off.h"
+#include "client/deploy/upload.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/deploy/files.h"
-#include "connection/exec_session.h"
-#include "connection/port_forward.h"
-#include "deploy/one_off.h"
-#include "deploy/upload.h"
-#include "view/job_fields.h"
-#include "view/view_logs.h"
+#include "formats/view/job_fields.h"
+#include "formats/view/view_logs.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -6,7 +6,7 @@
 #include "cmd/kith/help.h"
 #include "cmd/kith/short_names.h"
 #include "cmd/kith/terminal.h"
-#include "pki/keys.h"
+#include "core/pki/keys.h"
 
 #include <errno.h>
 #include <limits.h>

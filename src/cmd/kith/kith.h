@@ -7,10 +7,10 @@
  * A command's function returns the exit status: KITH_DONE, KITH_FAILED or KITH_USAGE. It has printed any error, and
  * what to do about it. Requested output goes to stdout, and everything else to stderr.
  */
-#include "base/arena.h"
+#include "client/connection/connection.h"
+#include "client/deploy/upload.h"
 #include "cmd/kith/args.h"
-#include "connection/connection.h"
-#include "deploy/upload.h"
+#include "lib/base/arena.h"
 
 struct identity_told;
 

@@ -1,9 +1,9 @@
 /* The verbs that read this host's lookup file, and ask no peer: lookup, and watch service. */
-#include "base/mem.h"
-#include "base/time.h"
 #include "cmd/kith/kith.h"
+#include "formats/view/view.h"
 #include "kith/kith.h"
-#include "view/view.h"
+#include "lib/base/mem.h"
+#include "lib/base/time.h"
 
 #include <limits.h>
 #include <stdio.h>

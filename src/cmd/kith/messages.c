@@ -1,11 +1,11 @@
 /* The verb `messages`: where the message bus is, and a key for it. */
-#include "auth/authority.h"
-#include "base/subject.h"
-#include "bus/server/bus_growing.h"
+#include "addons/bus/server/bus_growing.h"
+#include "client/connection/operator_dir.h"
 #include "cmd/kith/ask.h"
-#include "connection/operator_dir.h"
-#include "view/view.h"
-#include "wire/gen/holder.h"
+#include "core/auth/authority.h"
+#include "core/wire/gen/holder.h"
+#include "formats/view/view.h"
+#include "lib/base/subject.h"
 
 #define NAMED_EACH (GET_BUS_KEY_NEEDS_MAX_ITEMS / 2)
 

@@ -1,9 +1,9 @@
 #include "cmd/kith/object.h"
 
-#include "view/column.h"
-#include "view/safe.h"
-#include "view/view_yaml.h"
-#include "wire/text.h"
+#include "core/wire/text.h"
+#include "formats/view/column.h"
+#include "formats/view/safe.h"
+#include "formats/view/view_yaml.h"
 
 #include <ctype.h>
 

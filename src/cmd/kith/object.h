@@ -2,7 +2,7 @@
 #define KITH_CMD_KITH_OBJECT_H
 /*
  * Prints command output that is not a daemon's response as one JSON or YAML object, as -o selects. Responses are
- * rendered by src/view.
+ * rendered by src/formats/view.
  */
 #include "cmd/kith/kith.h"
 

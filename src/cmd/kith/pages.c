@@ -3,8 +3,8 @@
 #include "cmd/kith/aliases.h"
 #include "cmd/kith/groups.h"
 #include "cmd/kith/help.h"
-#include "spec/keys/service_schema.h"
-#include "view/roff.h"
+#include "formats/spec/keys/service_schema.h"
+#include "formats/view/roff.h"
 
 #include <string.h>
 

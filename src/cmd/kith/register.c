@@ -1,6 +1,6 @@
 /* The verbs about endpoints that Kith did not start: register and deregister. */
 #include "cmd/kith/ask.h"
-#include "spec/units.h"
+#include "formats/spec/units.h"
 
 #include <string.h>
 

@@ -1,9 +1,9 @@
 #include "cmd/kith/short_names.h"
 
-#include "base/volume_names.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/deploy/stacks.h"
-#include "wire/gen/volume.h"
+#include "core/wire/gen/volume.h"
+#include "lib/base/volume_names.h"
 
 #include <string.h>
 #include <unistd.h>

@@ -1,6 +1,6 @@
 /* `kith publish` and `kith subscribe`. */
+#include "client/connection/pubsub.h"
 #include "cmd/kith/kith.h"
-#include "connection/pubsub.h"
 
 #include <string.h>
 #include <unistd.h>

@@ -1,8 +1,8 @@
 /* `kith certs`. */
 #include "cmd/kith/ask.h"
 #include "cmd/kith/verbs.h"
-#include "os/file.h"
-#include "wire/frame.h"
+#include "core/wire/frame.h"
+#include "lib/os/file.h"
 
 #include <string.h>
 

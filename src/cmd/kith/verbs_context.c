@@ -1,12 +1,12 @@
 /* `kith context`. */
-#include "client/address.h"
+#include "client/connection/operator_dir.h"
+#include "client/libkith/address.h"
+#include "client/remote/ssh.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/object.h"
 #include "cmd/kith/verbs.h"
-#include "connection/operator_dir.h"
-#include "remote/ssh.h"
-#include "view/safe.h"
-#include "view/view_yaml.h"
+#include "formats/view/safe.h"
+#include "formats/view/view_yaml.h"
 
 #include <string.h>
 

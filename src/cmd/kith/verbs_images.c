@@ -1,10 +1,10 @@
 /* `kith images` and `kith images login`. */
-#include "base/name_syntax.h"
 #include "cmd/kith/access/secrets.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/verbs.h"
-#include "wire/gen/image.h"
-#include "wire/registry_login.h"
+#include "core/wire/gen/image.h"
+#include "core/wire/registry_login.h"
+#include "lib/base/name_syntax.h"
 
 #include <string.h>
 

@@ -1,8 +1,8 @@
 /* `kith ingress`. */
-#include "base/ipaddr.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/verbs.h"
-#include "control/network/floating_service.h"
+#include "core/control/network/floating_service.h"
+#include "lib/base/ipaddr.h"
 
 #include <arpa/inet.h>
 #include <net/if.h>

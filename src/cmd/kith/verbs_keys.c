@@ -1,12 +1,12 @@
 /* The commands of the key-value store. */
-#include "base/base64.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/object.h"
 #include "cmd/kith/terminal.h"
 #include "cmd/kith/verbs.h"
-#include "view/safe.h"
-#include "view/view_yaml.h"
-#include "wire/gen/key.h"
+#include "core/wire/gen/key.h"
+#include "formats/view/safe.h"
+#include "formats/view/view_yaml.h"
+#include "lib/base/base64.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -1,11 +1,11 @@
 /* The subcommands for stacks and Compose files. */
+#include "client/connection/wait.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/deploy/stacks.h"
 #include "cmd/kith/object.h"
 #include "cmd/kith/verbs.h"
-#include "compose/key_table.h"
-#include "compose/model_json.h"
-#include "connection/wait.h"
+#include "formats/compose/key_table.h"
+#include "formats/compose/model_json.h"
 
 #define DOWN_TIMEOUT_MS     300000
 #define MAJORITY_TIMEOUT_MS 30000

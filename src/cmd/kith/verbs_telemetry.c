@@ -2,9 +2,9 @@
 #include "cmd/kith/ask.h"
 #include "cmd/kith/object.h"
 #include "cmd/kith/verbs.h"
-#include "spec/units.h"
-#include "view/telemetry_fields.h"
-#include "wire/telemetry_rules.h"
+#include "core/wire/telemetry_rules.h"
+#include "formats/spec/units.h"
+#include "formats/view/telemetry_fields.h"
 
 #include <string.h>
 

@@ -1,7 +1,7 @@
 #include "cmd/kithd/kithd_dns.h"
 
-#include "os/listen.h"
-#include "spec/units.h"
+#include "formats/spec/units.h"
+#include "lib/os/listen.h"
 
 #include <ctype.h>
 #include <stdio.h>

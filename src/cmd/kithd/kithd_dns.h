@@ -2,9 +2,9 @@
 #define KITH_CMD_KITHD_DNS_H
 /* kithd's flags about DNS. */
 #include "api/dns/dns.h"
-#include "base/arena.h"
-#include "base/buf.h"
 #include "cmd/kithd/kithd_given.h"
+#include "lib/base/arena.h"
+#include "lib/base/buf.h"
 
 #define DNS_DOMAIN           "kith"
 #define DNS_DOMAIN_OF_CONSUL "consul"

@@ -1,15 +1,15 @@
 #include "cmd/kithd/kithd_flags.h"
-#include "base/arena.h"
-#include "base/default_ports.h"
-#include "base/nearest.h"
 #include "cmd/kithd/kithd_given.h"
-#include "control/bus/bus_service.h"
+#include "core/control/bus/bus_service.h"
+#include "core/network/network_range.h"
 #include "daemon/net/server_sockets.h"
 #include "daemon/transfer/stream_actor.h"
-#include "network/network_range.h"
-#include "os/log.h"
-#include "spec/config.h"
-#include "spec/spec_load.h"
+#include "formats/spec/config.h"
+#include "formats/spec/spec_load.h"
+#include "lib/base/arena.h"
+#include "lib/base/default_ports.h"
+#include "lib/base/nearest.h"
+#include "lib/os/log.h"
 #include <arpa/inet.h>
 #include <ctype.h>
 #include <stdio.h>
@@ -84,7 +84,7 @@ static const struct flag last[] = {
 /* ---- tags ---- */
 
 /* The tags that this host advertises. They also state whether it may run the message bus
- * (control/bus/bus_service.h), and which protocols it enables for the bus. */
+ * (core/control/bus/bus_service.h), and which protocols it enables for the bus. */
 
 /* "mqtt,websocket" */
 static struct bytes join_doors(const struct config *c, struct arena *mem, struct buf *why)

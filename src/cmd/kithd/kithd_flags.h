@@ -1,17 +1,17 @@
 #ifndef KITH_CMD_KITHD_FLAGS_H
 #define KITH_CMD_KITHD_FLAGS_H
 /*
- * The configuration of kithd: its flags, and the file in which each flag is a key (spec/config.h). A flag takes
+ * The configuration of kithd: its flags, and the file in which each flag is a key (formats/spec/config.h). A flag takes
  * precedence over the file. Defaults are applied here.
  */
-#include "base/arena.h"
-#include "base/buf.h"
 #include "cmd/kithd/kithd_dns.h"
 #include "cmd/kithd/kithd_http.h"
+#include "core/wire/effect.h"
 #include "daemon/net/listen_addresses.h"
-#include "spec/config.h"
-#include "spec/host_shares.h"
-#include "wire/effect.h"
+#include "formats/spec/config.h"
+#include "formats/spec/host_shares.h"
+#include "lib/base/arena.h"
+#include "lib/base/buf.h"
 
 #define FLAGS_DATA   "/var/lib/kith"
 #define FLAGS_SOCKET "/run/kith/kithd.sock" /* with the default data folder; else DATA/kithd.sock */
@@ -24,7 +24,7 @@ struct flags { /* texts live in the arena it was read with, or in argv */
     const char *bind, *advertise; /* the first addresses of: */
     struct listen_list binds, advertised;
     const char *socket;
-    const char *lookups;      /* folder that applications read, see store/lookup_file.h */
+    const char *lookups;      /* folder that applications read, see daemon/store/lookup_file.h */
     const char *lookup_group; /* who may; NULL: everybody on the host */
     struct flags_http http;
     struct flags_dns dns;
@@ -41,7 +41,7 @@ struct flags { /* texts live in the arena it was read with, or in argv */
     kith_time horizon_us;   /* 0: the default */
     kith_time vote_away_us; /* 0: the default */
     kith_time back_us;      /* after SIGTERM it is expected back within so long */
-    uint64_t fold_bytes;    /* 0: the default (store/store.h) */
+    uint64_t fold_bytes;    /* 0: the default (daemon/store/store.h) */
     const char *hook;       /* NULL: none */
     uint64_t stream_rate;   /* bytes a second */
     uint64_t image_bytes;   /* of a container's image, at most */

@@ -1,7 +1,7 @@
 #ifndef KITH_CMD_KITHD_GIVEN_H
 #define KITH_CMD_KITHD_GIVEN_H
 /* Shared by the files that parse kithd's flags: the definition of a flag, and which flags were given. */
-#include "spec/config.h"
+#include "formats/spec/config.h"
 
 /* What has been given, before defaults; a flag and a key of the file fill the same fields. */
 struct given {

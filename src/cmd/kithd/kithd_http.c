@@ -1,6 +1,6 @@
 #include "cmd/kithd/kithd_http.h"
 
-#include "os/listen.h"
+#include "lib/os/listen.h"
 
 #include <string.h>
 

@@ -1,9 +1,9 @@
 #ifndef KITH_CMD_KITHD_HTTP_H
 #define KITH_CMD_KITHD_HTTP_H
 /* kithd's flags about HTTP. */
-#include "base/arena.h"
-#include "base/buf.h"
 #include "cmd/kithd/kithd_given.h"
+#include "lib/base/arena.h"
+#include "lib/base/buf.h"
 
 struct flags_http {
     const char *addresses[CONFIG_MAX_HTTP]; /* [https://]ADDR:PORT */

@@ -1,7 +1,7 @@
 #include "cmd/kithd/kithd_pages.h"
 
 #include "cmd/kithd/kithd_given.h"
-#include "view/roff.h"
+#include "formats/view/roff.h"
 
 #include <string.h>
 

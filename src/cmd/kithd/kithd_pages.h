@@ -1,7 +1,7 @@
 #ifndef KITH_CMD_KITHD_PAGES_H
 #define KITH_CMD_KITHD_PAGES_H
 /* The sample configuration and the manual page of kithd, generated from the same table of flags as --help. */
-#include "base/buf.h"
+#include "lib/base/buf.h"
 
 void kithd_sample(
     struct buf *out); /* a configuration file: every key, explained and commented out */

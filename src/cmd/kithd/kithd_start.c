@@ -1,12 +1,12 @@
 #include "cmd/kithd/kithd_start.h"
 
 #include "daemon/shell_host.h"
-#include "os/clock.h"
-#include "os/log.h"
-#include "runtime/architecture.h"
-#include "store/audit_files.h"
-#include "store/store.h"
-#include "store/store_backup.h"
+#include "daemon/store/audit_files.h"
+#include "daemon/store/store.h"
+#include "daemon/store/store_backup.h"
+#include "lib/os/clock.h"
+#include "lib/os/log.h"
+#include "workload/runtime/architecture.h"
 
 #include <limits.h>
 #include <string.h>

@@ -3,17 +3,17 @@
 /* The parts of the daemon, and the event that starts its peer: its identity, the host's resources, and the stored
  * state. */
 #include "api/dns/dns.h"
+#include "api/http/http.h"
 #include "cmd/kithd/kithd_flags.h"
+#include "core/pki/token.h"
 #include "daemon/alerts/alert_sender.h"
 #include "daemon/loop.h"
 #include "daemon/metrics/recorder.h"
 #include "daemon/network/network_actor.h"
 #include "daemon/probe/checks.h"
 #include "daemon/shell_lookups.h"
+#include "daemon/store/identity.h"
 #include "daemon/supervise/procs.h"
-#include "http/http.h"
-#include "pki/token.h"
-#include "store/identity.h"
 
 #include <sys/resource.h>
 

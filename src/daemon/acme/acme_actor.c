@@ -1,13 +1,13 @@
 #include "daemon/acme/acme_actor.h"
 
-#include "base/mem.h"
 #include "daemon/acme/lego.h"
 #include "daemon/acme/name_check.h"
 #include "daemon/acme/pem.h"
 #include "daemon/actor_message.h"
 #include "daemon/pollset.h"
-#include "os/clock.h"
-#include "runtime/rundir.h"
+#include "lib/base/mem.h"
+#include "lib/os/clock.h"
+#include "workload/runtime/rundir.h"
 
 #include <dirent.h>
 #include <string.h>

@@ -1,16 +1,16 @@
 #include "daemon/acme/lego.h"
 
-#include "base/own_user.h"
+#include "core/pki/keys.h"
 #include "daemon/acme/lego_output.h"
 #include "daemon/acme/pem.h"
 #include "daemon/network/network_tool.h"
 #include "daemon/supervise/launcher.h"
-#include "os/clock.h"
-#include "os/file.h"
-#include "pki/keys.h"
-#include "runtime/beneath.h"
-#include "runtime/procenv.h"
-#include "runtime/rundir.h"
+#include "lib/base/own_user.h"
+#include "lib/os/clock.h"
+#include "lib/os/file.h"
+#include "workload/runtime/beneath.h"
+#include "workload/runtime/procenv.h"
+#include "workload/runtime/rundir.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -8,9 +8,9 @@
  *
  * A run outlives the daemon, and its result stays until lego_remove(). So a restart causes no second order.
  */
-#include "base/arena.h"
-#include "os/procfs.h"
-#include "wire/gen/https.h"
+#include "core/wire/gen/https.h"
+#include "lib/base/arena.h"
+#include "lib/os/procfs.h"
 
 #define LEGO_TIMEOUT "90m" /* some DNS providers take an hour */
 

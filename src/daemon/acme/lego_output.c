@@ -1,8 +1,8 @@
 #include "daemon/acme/lego_output.h"
 
-#include "base/ascii.h"
-#include "calendar/civil.h"
-#include "wire/text.h"
+#include "core/wire/text.h"
+#include "lib/base/ascii.h"
+#include "lib/calendar/civil.h"
 
 #include <string.h>
 

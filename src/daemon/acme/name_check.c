@@ -1,14 +1,14 @@
 #include "daemon/acme/name_check.h"
 
-#include "base/base64.h"
-#include "base/ipaddr.h"
-#include "base/url.h"
 #include "daemon/acme/pem.h"
+#include "daemon/store/identity.h"
 #include "daemon/supervise/launcher.h"
-#include "os/clock.h"
-#include "os/listen.h"
-#include "runtime/procenv.h"
-#include "store/identity.h"
+#include "lib/base/base64.h"
+#include "lib/base/ipaddr.h"
+#include "lib/base/url.h"
+#include "lib/os/clock.h"
+#include "lib/os/listen.h"
+#include "workload/runtime/procenv.h"
 
 #include <errno.h>
 #include <signal.h>

@@ -6,11 +6,11 @@
  *
  * getent resolves the name, because getaddrinfo() cannot be interrupted.
  */
-#include "base/arena.h"
-#include "base/buf.h"
-#include "os/http_get.h"
-#include "os/procfs.h"
-#include "wire/gen/https.h"
+#include "core/wire/gen/https.h"
+#include "lib/base/arena.h"
+#include "lib/base/buf.h"
+#include "lib/os/http_get.h"
+#include "lib/os/procfs.h"
 
 #define NAME_CHECK_ADDRESSES 32
 #define NAME_CHECK_TIME      (15 * KITH_SEC) /* to resolve, and again to fetch */

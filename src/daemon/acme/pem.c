@@ -1,10 +1,10 @@
 #include "daemon/acme/pem.h"
 
-#include "base/base64.h"
-#include "calendar/civil.h"
-#include "pki/keys.h"
-#include "wire/ingress_names.h"
-#include "wire/text.h"
+#include "core/pki/keys.h"
+#include "core/wire/ingress_names.h"
+#include "core/wire/text.h"
+#include "lib/base/base64.h"
+#include "lib/calendar/civil.h"
 
 #include <gnutls/x509.h>
 #include <sodium.h>

@@ -1,8 +1,8 @@
 #ifndef KITH_DAEMON_PEM_H
 #define KITH_DAEMON_PEM_H
 /* Account keys and certificates, by GnuTLS. Each function fills in a result, with its texts in mem. */
-#include "base/arena.h"
-#include "wire/gen/https.h"
+#include "core/wire/gen/https.h"
+#include "lib/base/arena.h"
 
 /* A new P-256 key in the only form that lego reads, and its thumbprint. */
 void pem_new_account(struct acme_result *ret, struct arena *mem);

@@ -1,13 +1,13 @@
 #include "daemon/alerts/alert_sender.h"
 
-#include "base/mem.h"
+#include "core/wire/text.h"
 #include "daemon/actor_message.h"
 #include "daemon/transfer/program.h"
-#include "os/clock.h"
-#include "os/http_get.h"
-#include "os/log.h"
-#include "view/view_alerts.h"
-#include "wire/text.h"
+#include "formats/view/view_alerts.h"
+#include "lib/base/mem.h"
+#include "lib/os/clock.h"
+#include "lib/os/http_get.h"
+#include "lib/os/log.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -3,20 +3,21 @@
 /*
  * The actor that acts on alerts outside of the state machine. It is created on first use. It sends notifications:
  *
- *     webhook       a POST of JSON (view/view_alerts.h); status 200 to 299 is success. Uses libcurl, loaded on demand.
- *                   No redirect is followed
+ *     webhook       a POST of JSON (formats/view/view_alerts.h); status 200 to 299 is success. Uses libcurl, loaded on
+ *                   demand. No redirect is followed
  *     alertmanager  the same, to its API v2
  *     mail          through the host's own `sendmail`, which accepts the mail or reports an error
  *
  * It also runs the remediation steps that are local to a host, each as a separate program:
  *
- *     clean   kith-run clean DATA, see runner/disk_space.h. The first line of its standard error is the step's result
+ *     clean   kith-run clean DATA, see workload/runner/disk_space.h. The first line of its standard error is the step's
+ *             result
  *     hook    HOOK FLOW SUBJECT, if the daemon has a hook. Exit status 0 is success, and its output is only logged
  *
  * Takes jobs (actor_message.h): EFFECT_NOTIFY, EFFECT_REMEDIATE. Sends reports: EVENT_NOTIFIED or EVENT_REMEDIATED, one
  * for each.
  */
-#include "base/time.h"
+#include "lib/base/time.h"
 
 #include <czmq.h>
 

@@ -2,7 +2,7 @@
 
 #include "daemon/logs/log_inventory.h"
 #include "daemon/logs/log_search.h"
-#include "runtime/rundir.h"
+#include "workload/runtime/rundir.h"
 
 static bool may_be_wanted(const struct effect_read_log *request, const struct stored_log *log)
 {

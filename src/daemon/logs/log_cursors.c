@@ -1,9 +1,9 @@
 #include "daemon/logs/log_cursors.h"
 
-#include "base/mem.h"
-#include "os/clock.h"
-#include "runtime/outlog_reader.h"
-#include "runtime/rundir.h"
+#include "lib/base/mem.h"
+#include "lib/os/clock.h"
+#include "workload/runtime/outlog_reader.h"
+#include "workload/runtime/rundir.h"
 
 #include <dirent.h>
 #include <errno.h>

@@ -7,9 +7,9 @@
  * A position moves through three stages: sent, settling and saved. The saved one is in the file `shipped-SINK` of the
  * run directory, as a 64-bit offset, and a restart continues from it. A receiver may thus get a line twice.
  */
-#include "base/arena.h"
-#include "wire/gen/logs.h"
-#include "wire/gen/run.h"
+#include "core/wire/gen/logs.h"
+#include "core/wire/gen/run.h"
+#include "lib/base/arena.h"
 
 #define LOG_BATCH_RECORDS 4096
 

@@ -1,10 +1,10 @@
 #include "daemon/logs/log_encoding.h"
 
+#include "core/wire/text.h"
 #include "daemon/telemetry/otlp.h"
-#include "view/rfc3339.h"
-#include "view/safe.h"
-#include "view/view_logs.h"
-#include "wire/text.h"
+#include "formats/view/rfc3339.h"
+#include "formats/view/safe.h"
+#include "formats/view/view_logs.h"
 
 #include <string.h>
 #include <syslog.h>

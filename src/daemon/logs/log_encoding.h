@@ -4,8 +4,8 @@
  * The forms in which receivers get the output of instances. A gap is a line of the stream `kith` that says what is
  * missing. The priorities are those of Docker's drivers: info for standard output and err for standard error. No I/O.
  */
+#include "core/wire/gen/telemetry.h"
 #include "daemon/logs/log_cursors.h"
-#include "wire/gen/telemetry.h"
 
 /* rsyslog cuts messages at 8096 bytes by default, so a longer line is sent in parts. */
 #define LOG_SYSLOG_BYTES 8000

@@ -1,8 +1,8 @@
 #include "daemon/logs/log_inventory.h"
 
-#include "base/mem.h"
-#include "runtime/outlog_files.h"
-#include "runtime/rundir.h"
+#include "lib/base/mem.h"
+#include "workload/runtime/outlog_files.h"
+#include "workload/runtime/rundir.h"
 
 #include <dirent.h>
 #include <fcntl.h>

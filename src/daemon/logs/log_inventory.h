@@ -1,8 +1,8 @@
 #ifndef KITH_DAEMON_LOGS_LOG_INVENTORY_H
 #define KITH_DAEMON_LOGS_LOG_INVENTORY_H
 /* Lists the outputs that this host stores, one for each directory of DATA/run. */
-#include "base/arena.h"
-#include "wire/gen/run.h"
+#include "core/wire/gen/run.h"
+#include "lib/base/arena.h"
 
 struct stored_log {
     struct ulid instance;

@@ -1,8 +1,8 @@
 #include "daemon/logs/log_retention.h"
 
 #include "daemon/logs/log_inventory.h"
-#include "runtime/outlog.h"
-#include "runtime/rundir.h"
+#include "workload/runtime/outlog.h"
+#include "workload/runtime/rundir.h"
 
 #include <stdlib.h>
 #include <sys/stat.h>

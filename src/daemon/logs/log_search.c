@@ -1,9 +1,9 @@
 #include "daemon/logs/log_search.h"
 
-#include "os/clock.h"
-#include "regex/regex.h"
-#include "runtime/outlog_reader.h"
-#include "view/rfc3339.h"
+#include "formats/view/rfc3339.h"
+#include "lib/os/clock.h"
+#include "lib/regex/regex.h"
+#include "workload/runtime/outlog_reader.h"
 
 #include <string.h>
 

@@ -4,8 +4,8 @@
  * Answers one request for an instance's output. The work and the response are bounded: a search that is not finished
  * after LOG_SEARCH_US reports how far it got, and the client continues from there.
  */
-#include "wire/effect.h"
-#include "wire/event.h"
+#include "core/wire/effect.h"
+#include "core/wire/event.h"
 
 #define LOG_SEARCH_US         (50 * KITH_MS)
 #define LOG_SEARCH_LINE_STEPS 5000000u /* of a regular expression on one line */

@@ -2,7 +2,7 @@
 
 #include "daemon/logs/log_socket.h"
 #include "daemon/telemetry/otlp_sender.h"
-#include "os/clock.h"
+#include "lib/os/clock.h"
 
 #include <poll.h>
 

@@ -1,9 +1,9 @@
 #include "daemon/logs/log_socket.h"
 
-#include "base/url.h"
-#include "os/clock.h"
-#include "os/resolve.h"
-#include "os/tcp.h"
+#include "lib/base/url.h"
+#include "lib/os/clock.h"
+#include "lib/os/resolve.h"
+#include "lib/os/tcp.h"
 
 #include <errno.h>
 #include <linux/sockios.h>

@@ -7,9 +7,9 @@
  * Neither protocol has acknowledgements. The best evidence that messages have arrived is that the connection is still
  * intact a little later.
  */
+#include "core/wire/telemetry_rules.h"
 #include "daemon/logs/log_encoding.h"
 #include "daemon/telemetry/task.h"
-#include "wire/telemetry_rules.h"
 
 #define LOG_SOCKET_TIMEOUT                                                                         \
     (10 * KITH_SEC) /* to connect; also until a receiver that reads nothing is failing */

@@ -1,7 +1,7 @@
 #include "daemon/mesh/ingress_certs.h"
 
 #include "daemon/mesh/proxy_files.h"
-#include "os/log.h"
+#include "lib/os/log.h"
 
 #include <string.h>
 

@@ -4,7 +4,7 @@
  * Checks whether the ingress certificates (--ingress-cert) are usable. HAProxy refuses its whole configuration if one
  * is not. So the HTTPS entries are then omitted, and the rest of the mesh keeps working.
  */
-#include "mesh/haproxy_ingress.h"
+#include "core/mesh/haproxy_ingress.h"
 
 struct entry_certs {
     const char *path; /* NULL: nobody comes in by https */

@@ -1,8 +1,8 @@
 #include "daemon/mesh/ingress_ports.h"
 
-#include "base/url.h"
-#include "os/listen.h"
-#include "os/log.h"
+#include "lib/base/url.h"
+#include "lib/os/listen.h"
+#include "lib/os/log.h"
 
 #include <errno.h>
 #include <netinet/in.h>

@@ -5,7 +5,7 @@
  * setting. HAProxy does not start with an address that it cannot bind, so each is tried first, and omitted until it is
  * free.
  */
-#include "mesh/haproxy_ingress.h"
+#include "core/mesh/haproxy_ingress.h"
 
 #define INGRESS_PORTS_MAX 32
 

@@ -1,7 +1,7 @@
 #include "daemon/mesh/load_poller.h"
 
-#include "mesh/haproxy_stat.h"
-#include "os/clock.h"
+#include "core/mesh/haproxy_stat.h"
+#include "lib/os/clock.h"
 
 #include <stdio.h>
 

@@ -1,12 +1,13 @@
 #ifndef KITH_DAEMON_LOAD_POLLER_H
 #define KITH_DAEMON_LOAD_POLLER_H
 /*
- * Samples the open requests of autoscaled services for mesh/concurrency.h. HAProxy logs a request only when it ends, so
- * its counters are polled: every CONCURRENCY_EVERY_MS while there are requests, and otherwise every second. The workers
- * that reloads have replaced keep their streams, and are polled less often. Without such a service nothing is polled.
+ * Samples the open requests of autoscaled services for core/mesh/concurrency.h. HAProxy logs a request only when it
+ * ends, so its counters are polled: every CONCURRENCY_EVERY_MS while there are requests, and otherwise every second.
+ * The workers that reloads have replaced keep their streams, and are polled less often. Without such a service nothing
+ * is polled.
  */
+#include "core/mesh/mesh.h"
 #include "daemon/mesh/proxy.h"
-#include "mesh/mesh.h"
 
 struct load_poller { /* a zeroed one is valid */
     kith_time next_us, previous_workers_us;

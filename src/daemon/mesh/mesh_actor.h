@@ -1,19 +1,19 @@
 #ifndef KITH_SHELL_MESH_ACTOR_H
 #define KITH_SHELL_MESH_ACTOR_H
 /*
- * The thread that applies the decisions of src/mesh to this host's HAProxy. It exists once something on this host uses
- * the mesh (control/host/mesh_use.h), or if a previous daemon left a HAProxy running.
+ * The thread that applies the decisions of src/core/mesh to this host's HAProxy. It exists once something on this host
+ * uses the mesh (core/control/host/mesh_use.h), or if a previous daemon left a HAProxy running.
  *
  *   an endpoint is added, removed or reweighted   a runtime command, immediately
  *   a service is added, removed or changed        the configuration is rewritten and reloaded, at a rate at which
- *                                                 HAProxy spends at most a third of the time reloading
+ *                                         HAProxy spends at most a third of the time reloading
  *   requests complete                             their log lines are read every MESH_ACTOR_READ_US, and adjust the
- *                                                 weights every STEERING_EVERY_MS
+ *                                         weights every STEERING_EVERY_MS
  *
  * Takes jobs (actor_message.h): EFFECT_LOOKUP, EFFECT_MESH_TRUST, EFFECT_MESH_RELAY, EFFECT_INGRESS,
  * EFFECT_CERTIFICATES. Sends reports: EVENT_MESH, once a second while something changes.
  */
-#include "mesh/haproxy_ingress.h"
+#include "core/mesh/haproxy_ingress.h"
 
 #include <czmq.h>
 #include <stdbool.h>

@@ -1,18 +1,18 @@
 #include "daemon/mesh/proxy.h"
 
-#include "base/mem.h"
+#include "core/mesh/haproxy_config.h"
 #include "daemon/actor_message.h"
 #include "daemon/mesh/proxy_socket.h"
 #include "daemon/mesh/request_socket.h"
 #include "daemon/network/network_tool.h"
+#include "daemon/store/identity.h"
 #include "daemon/supervise/procs.h"
-#include "mesh/haproxy_config.h"
-#include "os/clock.h"
-#include "os/file.h"
-#include "os/log.h"
-#include "runtime/outlog_reader.h"
-#include "runtime/rundir.h"
-#include "store/identity.h"
+#include "lib/base/mem.h"
+#include "lib/os/clock.h"
+#include "lib/os/file.h"
+#include "lib/os/log.h"
+#include "workload/runtime/outlog_reader.h"
+#include "workload/runtime/rundir.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -10,10 +10,10 @@
  *
  * Only the thread of mesh_actor.h uses it. A query to HAProxy blocks for at most PROXY_ANSWER_MS.
  */
-#include "base/buf.h"
+#include "core/mesh/exclusion.h"
 #include "daemon/mesh/proxy_files.h"
 #include "daemon/pollset.h"
-#include "mesh/exclusion.h"
+#include "lib/base/buf.h"
 
 #define PROXY_ANSWER_MS 1000
 #define PROXY_LOAD_US   (20 * KITH_SEC) /* a worker that is not up by then will not be */

@@ -1,6 +1,6 @@
 #include "daemon/mesh/proxy_files.h"
 
-#include "runtime/rundir.h"
+#include "workload/runtime/rundir.h"
 
 #include <dirent.h>
 #include <fcntl.h>

@@ -1,7 +1,7 @@
 #ifndef KITH_SHELL_PROXY_FILES_H
 #define KITH_SHELL_PROXY_FILES_H
 /* The files that HAProxy's configuration refers to: certificates, keys, and the addresses of instances. */
-#include "mesh/haproxy_tls.h"
+#include "core/mesh/haproxy_tls.h"
 
 /* Writes them into the folder, whole and for their owner alone, and removes certificates that are none of them. Not
  * synced: they are made again at the next start. 0, or 1 with errno. */

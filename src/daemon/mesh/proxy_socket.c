@@ -1,7 +1,7 @@
 #include "daemon/mesh/proxy_socket.h"
 
-#include "os/clock.h"
-#include "runtime/rundir.h"
+#include "lib/os/clock.h"
+#include "workload/runtime/rundir.h"
 
 #include <dirent.h>
 #include <errno.h>

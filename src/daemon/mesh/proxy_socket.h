@@ -4,9 +4,9 @@
  * HAProxy's command sockets (its management.txt, 9.3). HAProxy responds to one line of commands, and then closes the
  * connection.
  */
-#include "base/buf.h"
+#include "lib/base/buf.h"
 
-#include "mesh/haproxy_config.h"
+#include "core/mesh/haproxy_config.h"
 
 /* The socket with the highest number at which somebody listens (haproxy_config.h). 0: there is none, or it is that of a
  * former release, which has no number. */

@@ -1,6 +1,6 @@
 #include "daemon/mesh/request_socket.h"
 
-#include "mesh/requests.h"
+#include "core/mesh/requests.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -5,7 +5,7 @@
  * runs as an unprivileged user. The kernel identifies the sender, and datagrams from processes other than a worker are
  * ignored.
  */
-#include "base/buf.h"
+#include "lib/base/buf.h"
 
 #define REQUEST_SOCKET         "log" /* in DATA/mesh */
 #define REQUEST_SOCKET_SENDERS 8     /* former workers go on for a while */

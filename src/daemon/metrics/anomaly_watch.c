@@ -1,7 +1,7 @@
 #include "daemon/metrics/anomaly_watch.h"
 
-#include "base/mem.h"
-#include "control/alerts/wording.h"
+#include "core/control/alerts/wording.h"
+#include "lib/base/mem.h"
 #include "metrics/forecast/anomaly.h"
 #include "metrics/store/window.h"
 

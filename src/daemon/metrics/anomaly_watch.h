@@ -7,9 +7,9 @@
  * The model of a series is built from its last four weeks on first use, also after a restart. That takes about 5 ms, so
  * only ANOMALY_WATCH_NEW are built at a time. An alarm lasts for ANOMALY_WATCH_LASTS.
  */
-#include "base/arena.h"
+#include "core/wire/wire_metric.h"
+#include "lib/base/arena.h"
 #include "metrics/store/history.h"
-#include "wire/wire_metric.h"
 
 #define ANOMALY_WATCH_MAX   500u
 #define ANOMALY_WATCH_NEW   8u

@@ -1,9 +1,9 @@
 #include "daemon/metrics/bus_sample.h"
-#include "control/catalog/bus.h"
-#include "control/catalog/bus_series.h"
+#include "core/control/services/bus.h"
+#include "core/control/services/bus_series.h"
+#include "core/wire/gen/history.h"
 #include "metrics/store/packed_value.h"
-#include "runtime/procenv.h"
-#include "wire/gen/history.h"
+#include "workload/runtime/procenv.h"
 #include <fcntl.h>
 #include <string.h>
 #include <unistd.h>

@@ -1,10 +1,11 @@
 #ifndef KITH_SHELL_BUS_SAMPLE_H
 #define KITH_SHELL_BUS_SAMPLE_H
 /*
- * Reads the metrics that a message bus server on this host has written for the history (control/catalog/bus_series.h).
- * The service's user writes the file, so whatever it contains, it yields at most BUS_SERIES_MAX series of the bus.
+ * Reads the metrics that a message bus server on this host has written for the history
+ * (core/control/services/bus_series.h). The service's user writes the file, so whatever it contains, it yields at most
+ * BUS_SERIES_MAX series of the bus.
  */
-#include "base/arena.h"
+#include "lib/base/arena.h"
 #include "metrics/store/history.h"
 
 #define BUS_SAMPLE_FRESH_MS 15000 /* an older one is of a server that has ended or hangs */

@@ -1,8 +1,8 @@
 #include "daemon/metrics/history_answer.h"
+#include "core/wire/wire_metric.h"
 #include "daemon/metrics/needs.h"
 #include "metrics/forecast/prospect.h"
 #include "metrics/store/window.h"
-#include "wire/wire_metric.h"
 #include <string.h>
 
 #define HOUR_MS 3600000

@@ -1,9 +1,9 @@
 #ifndef KITH_SHELL_HISTORY_ANSWER_H
 #define KITH_SHELL_HISTORY_ANSWER_H
 /* Answers a query of the history (docs/guides/operate/monitoring.md): selects the series and the step size. */
-#include "base/arena.h"
+#include "core/wire/gen/history.h"
+#include "lib/base/arena.h"
 #include "metrics/store/history.h"
-#include "wire/gen/history.h"
 
 #define HISTORY_STEPS     360u  /* unless a step is asked for */
 #define HISTORY_STEPS_MAX 4096u /* as the message takes */

@@ -1,7 +1,7 @@
 #include "daemon/metrics/history_file.h"
-#include "base/buf.h"
-#include "base/mem.h"
-#include "os/log.h"
+#include "lib/base/buf.h"
+#include "lib/base/mem.h"
+#include "lib/os/log.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>

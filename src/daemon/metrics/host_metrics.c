@@ -1,6 +1,6 @@
 #include "daemon/metrics/host_metrics.h"
+#include "core/wire/gen/history.h"
 #include "metrics/store/packed_value.h"
-#include "wire/gen/history.h"
 #include <stdio.h>
 #include <string.h>
 #include <sys/resource.h>

@@ -4,8 +4,8 @@
  * The metrics of this host and this daemon for the history: the series host/..., kith/cpu and kith/memory of
  * docs/guides/operate/monitoring.md. They come from /proc. Values that the kernel does not provide are omitted.
  */
-#include "base/time.h"
 #include "daemon/shell_host.h"
+#include "lib/base/time.h"
 #include "metrics/store/history.h"
 
 #define HOST_METRICS_MAX 16

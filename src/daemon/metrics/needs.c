@@ -1,7 +1,7 @@
 #include "daemon/metrics/needs.h"
 
-#include "base/buf.h"
-#include "base/mem.h"
+#include "lib/base/buf.h"
+#include "lib/base/mem.h"
 #include "metrics/store/packed_value.h"
 #include "metrics/store/window.h"
 

@@ -8,10 +8,10 @@
  * For services with vertical autoscaling (`scale: {cpu: ..., memory: ...}`) it runs once an hour, and reports
  * instance/SERVICE/SLOT/needs_cpu and needs_memory.
  */
-#include "base/arena.h"
+#include "core/wire/wire_metric.h"
+#include "lib/base/arena.h"
 #include "metrics/forecast/capacity.h"
 #include "metrics/store/history.h"
-#include "wire/wire_metric.h"
 
 #define NEEDS_MAX 256u /* series that are looked at by the hour */
 

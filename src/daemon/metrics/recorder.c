@@ -1,6 +1,5 @@
 #include "daemon/metrics/recorder.h"
-#include "base/mem.h"
-#include "control/catalog/bus_series.h"
+#include "core/control/services/bus_series.h"
 #include "daemon/actor_message.h"
 #include "daemon/metrics/anomaly_watch.h"
 #include "daemon/metrics/bus_sample.h"
@@ -10,9 +9,10 @@
 #include "daemon/metrics/host_metrics.h"
 #include "daemon/metrics/needs.h"
 #include "daemon/metrics/usage.h"
+#include "lib/base/mem.h"
+#include "lib/os/clock.h"
+#include "lib/os/log.h"
 #include "metrics/store/packed_value.h"
-#include "os/clock.h"
-#include "os/log.h"
 
 #define USAGES 2 /* series of each process */
 #define RESTS                                                                                      \

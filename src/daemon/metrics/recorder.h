@@ -8,8 +8,8 @@
  * to which EFFECT_METRICS is the response, and EVENT_HISTORY_READ. The actor's own measurements are sent with the next
  * EVENT_MEASURE, for alerts.
  */
-#include "base/ulid.h"
 #include "daemon/metrics/history_file.h"
+#include "lib/base/ulid.h"
 #include <czmq.h>
 
 #define RECORDER_STEP_S 10

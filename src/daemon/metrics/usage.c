@@ -1,5 +1,5 @@
 #include "daemon/metrics/usage.h"
-#include "base/mem.h"
+#include "lib/base/mem.h"
 #include <dirent.h>
 #include <fcntl.h>
 #include <stdio.h>

@@ -4,7 +4,7 @@
  * The CPU and memory usage of instances, including all descendants of their kith-run, which adopts orphaned processes.
  * It scans /proc, and skips processes that it already knows to belong to no instance.
  */
-#include "wire/effect.h"
+#include "core/wire/effect.h"
 
 struct usage;
 

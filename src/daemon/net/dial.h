@@ -14,9 +14,9 @@
  * With CURVE over WebSocket a SUB's subscription is also lost. So an XSUB is used, which sends a subscription message
  * each time the connection comes up.
  */
-#include "base/time.h"
 #include "daemon/net/sockets.h"
 #include "daemon/pollset.h"
+#include "lib/base/time.h"
 
 #define DIAL_BACKOFF_US     (200 * KITH_MS)
 #define DIAL_BACKOFF_MAX_US (3 * KITH_SEC) /* a refused newcomer is known everywhere soon */

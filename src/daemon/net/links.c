@@ -1,9 +1,9 @@
 #include "daemon/net/links.h"
-#include "base/mem.h"
-#include "base/tree.h"
 #include "daemon/net/dial.h"
 #include "daemon/net/queue.h"
-#include "os/clock.h"
+#include "lib/base/mem.h"
+#include "lib/base/tree.h"
+#include "lib/os/clock.h"
 #include <string.h>
 
 /* What a turn goes through: connections with frames to be taken, by whose turn it is. */

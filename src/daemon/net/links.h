@@ -7,10 +7,10 @@
  * This module decides when a connection exists, when a new SUB may be opened, and which frames are queued (queue.h) or
  * dropped while a connection accepts none.
  */
+#include "core/wire/effect.h"
+#include "core/wire/event.h"
 #include "daemon/net/sockets.h"
 #include "daemon/net/traffic.h"
-#include "wire/effect.h"
-#include "wire/event.h"
 
 #define LINKS_IDLE_US (20 * KITH_SEC) /* a DEALER without traffic is closed */
 #define LINKS_LANES   8               /* by enum wire_lane */

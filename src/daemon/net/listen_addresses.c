@@ -1,8 +1,8 @@
 #include "daemon/net/listen_addresses.h"
-#include "base/default_ports.h"
-#include "base/ipaddr.h"
 #include "daemon/net/server_sockets.h"
-#include "os/own_addr.h"
+#include "lib/base/default_ports.h"
+#include "lib/base/ipaddr.h"
+#include "lib/os/own_addr.h"
 #include <arpa/inet.h>
 #include <stdio.h>
 #include <stdlib.h>

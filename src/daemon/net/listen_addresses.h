@@ -13,8 +13,8 @@
  * The bound addresses are advertised unless --advertise is given: a plain ADDR replaces the host part of the bound
  * addresses (for NAT), and other forms replace the whole list.
  */
-#include "base/arena.h"
-#include "base/buf.h"
+#include "lib/base/arena.h"
+#include "lib/base/buf.h"
 
 #define LISTEN_ADDRESSES_MAX 5 /* three addresses each in a member row, which holds 16 */
 

@@ -1,5 +1,5 @@
 #include "daemon/net/queue.h"
-#include "base/mem.h"
+#include "lib/base/mem.h"
 #include <assert.h>
 #include <string.h>
 

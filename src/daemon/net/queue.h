@@ -5,9 +5,9 @@
  * for two seconds would misstate when it was sent, and the next digest exchange repairs a state row anyway. So the
  * oldest frames are dropped first, and all drops are counted.
  */
-#include "base/bytes.h"
-#include "base/time.h"
-#include "wire/gen/envelope.h"
+#include "core/wire/gen/envelope.h"
+#include "lib/base/bytes.h"
+#include "lib/base/time.h"
 
 struct queue_limits {
     size_t bytes;     /* frames held, with QUEUE_FRAME_COST each */

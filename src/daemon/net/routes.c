@@ -1,6 +1,6 @@
 #include "daemon/net/routes.h"
-#include "base/mem.h"
-#include "base/tree.h"
+#include "lib/base/mem.h"
+#include "lib/base/tree.h"
 #include <assert.h>
 #include <string.h>
 

@@ -5,8 +5,8 @@
  * id. A connection keeps its number while it is in use. The table is bounded: the least recently used route is evicted,
  * and a response to an evicted number is dropped.
  */
-#include "base/bytes.h"
-#include "base/time.h"
+#include "lib/base/bytes.h"
+#include "lib/base/time.h"
 
 #define ROUTES_MAX     16384           /* connections: above what the descriptors allow */
 #define ROUTES_ID_MAX  255             /* bytes of a ZeroMQ routing id */

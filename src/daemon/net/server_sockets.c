@@ -1,8 +1,8 @@
 #include "daemon/net/server_sockets.h"
-#include "base/default_ports.h"
-#include "base/mem.h"
 #include "daemon/net/accepted.h"
 #include "daemon/net/zap.h"
+#include "lib/base/default_ports.h"
+#include "lib/base/mem.h"
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -5,10 +5,10 @@
  * and the ROUTER on the daemon's own ipc socket. It tracks the source address of each connection, so that a failed
  * handshake can be attributed.
  */
-#include "base/time.h"
+#include "core/wire/event.h"
 #include "daemon/net/sockets.h"
 #include "daemon/pollset.h"
-#include "wire/event.h"
+#include "lib/base/time.h"
 
 #define SERVER_SOCKETS_COUNT  5  /* by enum socket_role; SOCKET_SUB stands for its own PUB here */
 #define SERVER_SOCKETS_BUDGET 64 /* frames taken from one socket in one turn */

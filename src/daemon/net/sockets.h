@@ -1,8 +1,8 @@
 #ifndef KITH_SHELL_SOCKETS_H
 #define KITH_SHELL_SOCKETS_H
 /* Creates a peer's ZeroMQ sockets, and documents the reason for each option. */
-#include "base/time.h"
-#include "wire/codec.h"
+#include "core/wire/codec.h"
+#include "lib/base/time.h"
 #include <zmq.h>
 
 /* A message that is larger closes its connection. Answers to a hello carry the member list. */

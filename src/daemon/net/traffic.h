@@ -4,8 +4,8 @@
  * Receives or sends one frame on a socket, and counts it. It decides what is not a frame (a multipart message), and
  * when a socket is not polled again in this turn.
  */
-#include "base/bytes.h"
 #include "daemon/pollset.h"
+#include "lib/base/bytes.h"
 #include <stdint.h>
 
 struct traffic {   /* between traffic_init() and traffic_deinit(); stays where it is */

@@ -9,11 +9,11 @@
  *
  * A peer without the ring's secret key binds only the ipc socket. It can send hello to other peers and nothing else.
  */
+#include "core/wire/effect.h"
+#include "core/wire/event.h"
 #include "daemon/net/links.h"
 #include "daemon/net/server_sockets.h"
 #include "daemon/pollset.h"
-#include "wire/effect.h"
-#include "wire/event.h"
 
 #define TRANSPORT_WAYS_MAX    5
 #define TRANSPORT_SOCKETS_MAX 8192 /* three a connection; libzmq takes 16 bytes for each at once */

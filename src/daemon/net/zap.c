@@ -1,7 +1,7 @@
 #include "daemon/net/zap.h"
-#include "base/mem.h"
-#include "base/tree.h"
 #include "daemon/net/sockets.h"
+#include "lib/base/mem.h"
+#include "lib/base/tree.h"
 #include <assert.h>
 #include <stdio.h>
 #include <string.h>

@@ -13,9 +13,9 @@
  * is replaced after ZAP_QUIET_US without a request. The previous socket still answers for ZAP_DRAIN_US: libzmq does not
  * repeat a request, and a handshake without a response hangs for SOCKETS_HANDSHAKE_MS.
  */
-#include "base/time.h"
+#include "core/wire/codec.h"
 #include "daemon/pollset.h"
-#include "wire/codec.h"
+#include "lib/base/time.h"
 
 #define ZAP_ROUTER "router"
 #define ZAP_PUB    "pub"

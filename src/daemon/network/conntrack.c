@@ -3,10 +3,10 @@
 #include <arpa/inet.h>
 #include <netinet/tcp.h>
 
-#include "base/arena.h"
-#include "network/network_names.h"
-#include "network/network_range.h"
-#include "runtime/netlink.h"
+#include "core/network/network_names.h"
+#include "core/network/network_range.h"
+#include "lib/base/arena.h"
+#include "workload/runtime/netlink.h"
 
 #include <linux/inet_diag.h>
 #include <linux/netfilter/nf_conntrack_common.h>

@@ -11,7 +11,7 @@
  * In the last case a client on this host may wait for an answer forever, so its socket is destroyed too. Established
  * connections to a container that is only unhealthy, or whose kithd is down, are kept.
  */
-#include "wire/gen/network.h"
+#include "core/wire/gen/network.h"
 
 /* Whether the change from one plan to the next can leave such entries. */
 bool conntrack_is_due(const struct network_plan *before, const struct network_plan *plan);

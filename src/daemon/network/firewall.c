@@ -1,8 +1,8 @@
 #include "daemon/network/firewall.h"
 
 #include "daemon/network/network_tool.h"
-#include "os/log.h"
-#include "runtime/netdev.h"
+#include "lib/os/log.h"
+#include "workload/runtime/netdev.h"
 
 #include <errno.h>
 #include <linux/netfilter.h>

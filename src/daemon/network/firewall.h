@@ -1,14 +1,14 @@
 #ifndef KITH_DAEMON_FIREWALL_H
 #define KITH_DAEMON_FIREWALL_H
 /*
- * Keeps the nftables table of this host (network/ruleset.h) equal to the plan. It applies differences, and the whole
- * table at first, after an error, and when another program has changed it.
+ * Keeps the nftables table of this host (core/network/ruleset.h) equal to the plan. It applies differences, and the
+ * whole table at first, after an error, and when another program has changed it.
  *
  * An accept in one table does not override a drop in another. So where iptables filters forwarded or incoming packets,
  * as with Docker and ufw, rules for Kith's links are inserted there too.
  */
-#include "network/ruleset.h"
-#include "runtime/netlink.h"
+#include "core/network/ruleset.h"
+#include "workload/runtime/netlink.h"
 
 struct table_print { /* changes when the table is deleted, replaced or flushed */
     uint64_t handle;

@@ -1,8 +1,8 @@
 #include "daemon/network/held_ports.h"
 
-#include "base/mem.h"
-#include "network/network_range.h"
-#include "network/ruleset.h"
+#include "core/network/network_range.h"
+#include "core/network/ruleset.h"
+#include "lib/base/mem.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

@@ -4,8 +4,8 @@
  * Binds the published ports of this host. nftables redirects a port whether or not a program listens on it. Binding
  * finds the ports that another program has, which are left alone, and keeps other programs from taking the rest.
  */
-#include "base/arena.h"
-#include "wire/gen/network.h"
+#include "core/wire/gen/network.h"
+#include "lib/base/arena.h"
 
 struct held_port;
 

@@ -3,13 +3,13 @@
 #include <arpa/inet.h>
 #include <netinet/tcp.h>
 
-#include "network/network_range.h"
-#include "network/ruleset.h"
-#include "os/clock.h"
-#include "os/file.h"
-#include "runtime/netlink.h"
-#include "state/hash.h"
-#include "wire/text.h"
+#include "core/network/network_range.h"
+#include "core/network/ruleset.h"
+#include "core/state/hash.h"
+#include "core/wire/text.h"
+#include "lib/os/clock.h"
+#include "lib/os/file.h"
+#include "workload/runtime/netlink.h"
 
 #include <dirent.h>
 #include <linux/inet_diag.h>

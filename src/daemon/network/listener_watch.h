@@ -4,9 +4,9 @@
  * The ports on which programs of this host listen, so that `kith apply` can refuse to publish them and name the
  * program. A poll is four short socket dumps. /proc is searched for program names only when the ports have changed.
  */
-#include "base/arena.h"
-#include "base/time.h"
-#include "wire/gen/network.h"
+#include "core/wire/gen/network.h"
+#include "lib/base/arena.h"
+#include "lib/base/time.h"
 
 #define LISTENER_WATCH_EVERY_US (3 * KITH_SEC)
 #define LISTENER_WATCH_SEARCH_US                                                                   \

@@ -1,5 +1,7 @@
 #include "daemon/network/network_actor.h"
 
+#include "core/network/network_range.h"
+#include "core/wire/text.h"
 #include "daemon/actor_message.h"
 #include "daemon/network/conntrack.h"
 #include "daemon/network/firewall.h"
@@ -7,10 +9,8 @@
 #include "daemon/network/routing.h"
 #include "daemon/network/tunnel.h"
 #include "daemon/pollset.h"
-#include "network/network_range.h"
-#include "os/clock.h"
-#include "os/log.h"
-#include "wire/text.h"
+#include "lib/os/clock.h"
+#include "lib/os/log.h"
 
 #include <unistd.h>
 

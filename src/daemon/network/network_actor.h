@@ -9,10 +9,10 @@
  * Takes jobs (actor_message.h): EFFECT_NETWORK. Sends reports: EVENT_NETWORK, after each plan and when the result
  * changes.
  */
-#include "base/buf.h"
-#include "base/time.h"
-#include "base/ulid.h"
-#include "wire/gen/network.h"
+#include "core/wire/gen/network.h"
+#include "lib/base/buf.h"
+#include "lib/base/time.h"
+#include "lib/base/ulid.h"
 
 #include <czmq.h>
 

@@ -1,7 +1,7 @@
 #include "daemon/network/network_tool.h"
 
-#include "base/arena.h"
 #include "daemon/supervise/launcher.h"
+#include "lib/base/arena.h"
 
 #include <errno.h>
 #include <poll.h>

@@ -1,8 +1,8 @@
 #ifndef KITH_DAEMON_NETWORK_TOOL_H
 #define KITH_DAEMON_NETWORK_TOOL_H
 /* Runs nft, iptables, wireguard-go or `haproxy -c`, and waits for it. */
-#include "base/arena.h"
-#include "base/buf.h"
+#include "lib/base/arena.h"
+#include "lib/base/buf.h"
 
 #define NETWORK_TOOL_MISSING    (-1)
 #define NETWORK_TOOL_TIMEOUT_MS 60000 /* then it is killed */

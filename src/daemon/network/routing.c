@@ -2,14 +2,14 @@
 
 #include <net/if.h>
 
-#include "network/network_range.h"
-#include "network/ruleset.h"
-#include "os/file.h"
-#include "os/log.h"
-#include "os/procfs.h"
-#include "runtime/netdev.h"
-#include "runtime/rundir.h"
-#include "wire/text.h"
+#include "core/network/network_range.h"
+#include "core/network/ruleset.h"
+#include "core/wire/text.h"
+#include "lib/os/file.h"
+#include "lib/os/log.h"
+#include "lib/os/procfs.h"
+#include "workload/runtime/netdev.h"
+#include "workload/runtime/rundir.h"
 
 #include <errno.h>
 #include <linux/fib_rules.h>

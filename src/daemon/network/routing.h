@@ -5,9 +5,9 @@
  *
  * DATA/network/routing records what was set up during this boot, so that a later daemon can change or remove it.
  */
-#include "base/arena.h"
-#include "runtime/netlink.h"
-#include "wire/gen/network.h"
+#include "core/wire/gen/network.h"
+#include "lib/base/arena.h"
+#include "workload/runtime/netlink.h"
 
 struct routing {
     const char *dir;                /* borrowed */

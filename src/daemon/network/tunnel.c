@@ -1,11 +1,11 @@
 #include "daemon/network/tunnel.h"
 
+#include "core/network/network_range.h"
 #include "daemon/network/network_tool.h"
 #include "daemon/network/wireguard.h"
-#include "network/network_range.h"
-#include "os/log.h"
-#include "runtime/netdev.h"
-#include "runtime/rundir.h"
+#include "lib/os/log.h"
+#include "workload/runtime/netdev.h"
+#include "workload/runtime/rundir.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

@@ -7,10 +7,10 @@
  * The link outlives kithd. Only peers that changed are set, because setting the endpoint of a host behind NAT again
  * would cut it off. DATA/network/tunnel records them for the next daemon.
  */
-#include "base/arena.h"
-#include "base/ulid.h"
-#include "runtime/netlink.h"
-#include "wire/gen/network.h"
+#include "core/wire/gen/network.h"
+#include "lib/base/arena.h"
+#include "lib/base/ulid.h"
+#include "workload/runtime/netlink.h"
 
 #define TUNNEL_OVERHEAD 80u /* bytes per packet, with IPv6 outside */
 

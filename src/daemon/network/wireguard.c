@@ -1,9 +1,9 @@
 #include "daemon/network/wireguard.h"
 
-#include "base/ascii.h"
-#include "network/network_range.h"
-#include "pki/keys.h"
-#include "runtime/netlink.h"
+#include "core/network/network_range.h"
+#include "core/pki/keys.h"
+#include "lib/base/ascii.h"
+#include "workload/runtime/netlink.h"
 
 #include <errno.h>
 #include <linux/genetlink.h>

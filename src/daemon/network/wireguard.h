@@ -4,7 +4,7 @@
  * Configures a WireGuard link: the kernel's by generic netlink (linux/wireguard.h), or wireguard-go's by its control
  * socket (https://www.wireguard.com/xplatform/).
  */
-#include "wire/gen/network.h"
+#include "core/wire/gen/network.h"
 
 #define WIREGUARD_KEEPALIVE_S 25u
 

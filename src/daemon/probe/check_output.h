@@ -4,7 +4,7 @@
  * The output of a health check's program, so that users can see why it fails. The beginning is kept. The rest is read
  * and discarded, so that a program with a lot of output does not block.
  */
-#include "base/buf.h"
+#include "lib/base/buf.h"
 
 #define PRINTED_MAX 240
 

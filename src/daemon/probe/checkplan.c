@@ -1,9 +1,9 @@
 #include "daemon/probe/checkplan.h"
 
-#include "base/mem.h"
-#include "base/url.h"
-#include "control/endpoints/checktarget.h"
-#include "wire/text.h"
+#include "core/control/endpoints/checktarget.h"
+#include "core/wire/text.h"
+#include "lib/base/mem.h"
+#include "lib/base/url.h"
 
 #include <string.h>
 #include <strings.h>

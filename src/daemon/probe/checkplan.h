@@ -9,8 +9,8 @@
  *     tcp    a connection to an address or a name is accepted
  *     grpc   grpc.health.v1.Health/Check returns SERVING
  */
-#include "os/http_get.h"
-#include "wire/effect.h"
+#include "core/wire/effect.h"
+#include "lib/os/http_get.h"
 
 #define CHECKPLAN_HOPS 10u
 

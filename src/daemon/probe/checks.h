@@ -10,7 +10,7 @@
  *
  * Takes jobs (actor_message.h): EFFECT_CHECK. Sends reports: one EVENT_CHECKED for each.
  */
-#include "base/time.h"
+#include "lib/base/time.h"
 #include <czmq.h>
 
 #define CHECKS_MAX     64   /* at a time; others wait their turn, and their time-out does not run */

@@ -1,7 +1,7 @@
 #include "daemon/probe/open_requests.h"
 
-#include "base/ipaddr.h"
-#include "runtime/netlink.h"
+#include "lib/base/ipaddr.h"
+#include "workload/runtime/netlink.h"
 
 #include <arpa/inet.h>
 #include <linux/inet_diag.h>

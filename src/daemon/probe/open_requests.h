@@ -9,7 +9,7 @@
  *
  * With `listeners` it counts the listening sockets on its ports. Without ports, that is all that are not on loopback.
  */
-#include "wire/effect.h"
+#include "core/wire/effect.h"
 
 #define OPEN_REQUESTS_MOVING_MS 500 /* data have moved if the last were sent within this time */
 

@@ -1,8 +1,8 @@
 #include "daemon/supervise/discards.h"
 
-#include "base/arena.h"
-#include "os/log.h"
-#include "runtime/container.h"
+#include "lib/base/arena.h"
+#include "lib/os/log.h"
+#include "workload/runtime/container.h"
 
 #include <stdio.h>
 #include <sys/stat.h>

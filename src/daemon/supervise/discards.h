@@ -1,11 +1,12 @@
 #ifndef KITH_DAEMON_DISCARDS_H
 #define KITH_DAEMON_DISCARDS_H
 /*
- * Removes the writable layers of containers whose instances have left this host (runner/container.h), without blocking
- * the caller. A layer is first renamed into a trash directory, so the next removal finishes one that was interrupted.
+ * Removes the writable layers of containers whose instances have left this host (workload/runner/container.h), without
+ * blocking the caller. A layer is first renamed into a trash directory, so the next removal finishes one that was
+ * interrupted.
  */
-#include "base/ulid.h"
 #include "daemon/transfer/program.h"
+#include "lib/base/ulid.h"
 
 struct discards { /* a zeroed one is valid */
     struct program remover;

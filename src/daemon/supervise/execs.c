@@ -1,10 +1,10 @@
 #include "daemon/supervise/execs.h"
 
-#include "base/mem.h"
 #include "daemon/actor_message.h"
 #include "daemon/supervise/launcher.h"
-#include "os/clock.h"
-#include "runtime/exec_plan.h"
+#include "lib/base/mem.h"
+#include "lib/os/clock.h"
+#include "workload/runtime/exec_plan.h"
 
 #include <errno.h>
 #include <fcntl.h>

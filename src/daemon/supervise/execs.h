@@ -7,8 +7,8 @@
  *
  * Part of the process actor: single-threaded and non-blocking.
  */
+#include "core/wire/effect.h"
 #include "daemon/pollset.h"
-#include "wire/effect.h"
 
 #include <czmq.h>
 

@@ -1,9 +1,9 @@
 #include "daemon/supervise/launcher.h"
 
-#include "base/buf.h"
-#include "os/spawn.h"
-#include "runtime/rundir.h"
-#include "runtime/runsecrets.h"
+#include "lib/base/buf.h"
+#include "lib/os/spawn.h"
+#include "workload/runtime/rundir.h"
+#include "workload/runtime/runsecrets.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -5,9 +5,9 @@
  * kith-run unblocks them when it is ready. It inherits only the descriptors named here, and /dev/null for the rest, so
  * that a reader of the daemon's output does not wait for its services.
  */
-#include "base/arena.h"
-#include "os/procfs.h"
-#include "wire/gen/run.h"
+#include "core/wire/gen/run.h"
+#include "lib/base/arena.h"
+#include "lib/os/procfs.h"
 
 struct launched {
     struct process process;

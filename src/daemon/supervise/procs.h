@@ -11,9 +11,9 @@
  * Takes jobs (actor_message.h): EFFECT_START, _SIGNAL, _CLEAN, _CLAIM, _LOG_SOURCE, _READ_ZONE, _EXEC. Sends reports:
  * EVENT_STARTED, _EXITED, _CLAIMED, _ZONE_READ, _EXEC_SAID.
  */
-#include "base/arena.h"
-#include "wire/effect.h"
-#include "wire/event.h"
+#include "core/wire/effect.h"
+#include "core/wire/event.h"
+#include "lib/base/arena.h"
 #include <czmq.h>
 
 #define PROCS_KILL_WAIT_US (5 * KITH_SEC) /* after "kill all", kith-run itself is killed */

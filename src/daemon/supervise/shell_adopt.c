@@ -1,7 +1,7 @@
 #include "daemon/supervise/shell_adopt.h"
-#include "os/clock.h"
-#include "os/log.h"
-#include "os/procfs.h"
+#include "lib/os/clock.h"
+#include "lib/os/log.h"
+#include "lib/os/procfs.h"
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>

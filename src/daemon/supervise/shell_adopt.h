@@ -1,9 +1,9 @@
 #ifndef KITH_SHELL_ADOPT_H
 #define KITH_SHELL_ADOPT_H
 /* Finds the instances that a previous kithd of this host left, running or exited. See procs.h. */
-#include "base/arena.h"
-#include "os/procfs.h"
-#include "runtime/rundir.h"
+#include "lib/base/arena.h"
+#include "lib/os/procfs.h"
+#include "workload/runtime/rundir.h"
 
 /* One directory that holds an intent. What it points to lies in the arena it was read with. */
 struct adopted {

@@ -1,8 +1,8 @@
 #include "daemon/supervise/sizes.h"
 
-#include "base/mem.h"
 #include "daemon/actor_message.h"
 #include "daemon/supervise/launcher.h"
+#include "lib/base/mem.h"
 
 #include <fcntl.h>
 #include <stdlib.h>

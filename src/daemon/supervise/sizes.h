@@ -4,9 +4,9 @@
  * Measures the directories of instances with `kith-run measure`, at the lowest priority. It measures one instance at a
  * time, so many large directories cause no more load than one. Each result is an EVENT_SIZED.
  */
-#include "base/arena.h"
+#include "core/wire/effect.h"
 #include "daemon/pollset.h"
-#include "wire/effect.h"
+#include "lib/base/arena.h"
 
 #include <czmq.h>
 

@@ -12,9 +12,9 @@
  *     ...                                  each LogRecord, Metric or Span, as field OTLP_ITEM
  *     otlp_group_end(out, &g);
  */
-#include "base/time.h"
+#include "core/wire/gen/telemetry.h"
 #include "daemon/telemetry/protobuf.h"
-#include "wire/gen/telemetry.h"
+#include "lib/base/time.h"
 
 #define OTLP_RESOURCE_ATTRIBUTES 1
 #define OTLP_ITEM                2

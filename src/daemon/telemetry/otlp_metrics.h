@@ -5,7 +5,7 @@
  * histograms are cumulative. The resource is the service `kith`, with the host's name as its instance. No I/O.
  */
 #include "daemon/telemetry/otlp.h"
-#include "view/metric_families.h"
+#include "formats/view/metric_families.h"
 
 struct otlp_metrics { /* what is left to encode */
     const struct metric_family *families;

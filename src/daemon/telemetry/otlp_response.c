@@ -1,6 +1,6 @@
 #include "daemon/telemetry/otlp_response.h"
+#include "core/wire/text.h"
 #include "daemon/telemetry/protobuf.h"
-#include "wire/text.h"
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>

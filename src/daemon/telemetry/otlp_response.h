@@ -1,8 +1,8 @@
 #ifndef KITH_DAEMON_OTLP_RESPONSE_H
 #define KITH_DAEMON_OTLP_RESPONSE_H
 /* What the response of an OTLP/HTTP receiver means. Source: the OTLP specification, "OTLP/HTTP Response". No I/O. */
-#include "os/http_client.h"
-#include "wire/gen/telemetry.h"
+#include "core/wire/gen/telemetry.h"
+#include "lib/os/http_client.h"
 
 #define OTLP_RETRY_AFTER_MAX   (5 * KITH_MIN) /* a longer Retry-After is shortened to this */
 #define OTLP_RESPONSE_READ_MAX (1u << 20)     /* bytes of a body that are read */

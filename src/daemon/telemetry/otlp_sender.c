@@ -1,6 +1,6 @@
 #include "daemon/telemetry/otlp_sender.h"
-#include "base/mem.h"
-#include "wire/telemetry_rules.h"
+#include "core/wire/telemetry_rules.h"
+#include "lib/base/mem.h"
 #include <sodium.h>
 #include <stdio.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 #include "daemon/telemetry/otlp_spans.h"
-#include "base/ascii.h"
-#include "mesh/requests.h"
+#include "core/mesh/requests.h"
+#include "lib/base/ascii.h"
 #include <string.h>
 
 enum {

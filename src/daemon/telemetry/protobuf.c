@@ -1,5 +1,5 @@
 #include "daemon/telemetry/protobuf.h"
-#include "wire/text.h"
+#include "core/wire/text.h"
 #include <string.h>
 
 #define VARINT_MAX        10

@@ -5,7 +5,7 @@
  * Source: https://protobuf.dev/programming-guides/encoding/
  * Every field that is given is written, also with its default value. No I/O.
  */
-#include "base/buf.h"
+#include "lib/base/buf.h"
 
 void protobuf_varint(struct buf *out, uint32_t field,
                      uint64_t value); /* also int64, bool and enum */

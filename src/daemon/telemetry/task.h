@@ -7,9 +7,9 @@
  * returned. So a sink never has two threads. kithd waits for its tasks when it exits: a task must not block without
  * watching `stop_fd`.
  */
-#include "base/buf.h"
-#include "base/time.h"
-#include "wire/gen/telemetry.h"
+#include "core/wire/gen/telemetry.h"
+#include "lib/base/buf.h"
+#include "lib/base/time.h"
 
 struct telemetry_task {
     enum telemetry_sink sink;

@@ -8,7 +8,7 @@
  *
  * The peer's thread owns it. Only telemetry_free() blocks.
  */
-#include "wire/effect.h"
+#include "core/wire/effect.h"
 
 #define TELEMETRY_LOG_US (5 * KITH_MIN)
 #define TELEMETRY_SPANS_BYTES                                                                      \
@@ -30,7 +30,7 @@ bool telemetry_look(struct telemetry *t, struct telemetry_status *ret, struct ar
 
 /* False: tracing is off. */
 bool telemetry_sampling(struct telemetry *t, uint32_t *ret_ppm);
-/* HAProxy's log line of a sampled request (mesh/requests.h), without its newline. */
+/* HAProxy's log line of a sampled request (core/mesh/requests.h), without its newline. */
 void telemetry_give_span(struct telemetry *t, struct bytes line);
 
 #endif

@@ -10,7 +10,7 @@
  *
  * Pacing: rate-limited data is sent in small portions, because bursts would delay other traffic on the link.
  */
-#include "base/time.h"
+#include "lib/base/time.h"
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,9 +1,9 @@
 #include "daemon/transfer/helper_tasks.h"
 
-#include "base/mem.h"
-#include "os/file.h"
-#include "pki/keys.h"
-#include "wire/frame.h"
+#include "core/pki/keys.h"
+#include "core/wire/frame.h"
+#include "lib/base/mem.h"
+#include "lib/os/file.h"
 
 #include <errno.h>
 #include <string.h>

@@ -1,8 +1,8 @@
 #ifndef KITH_DAEMON_HELPER_TASKS_H
 #define KITH_DAEMON_HELPER_TASKS_H
 /* Runs kith-image and kith-backup. Each gets its order in a memory file, and replaces it with its result. */
+#include "core/wire/event.h"
 #include "daemon/transfer/program.h"
-#include "wire/event.h"
 
 #include <bsd/sys/queue.h>
 

@@ -1,10 +1,10 @@
 #include "daemon/transfer/image_relay.h"
 
-#include "base/mem.h"
+#include "core/wire/gen/image.h"
 #include "daemon/transfer/program.h"
 #include "daemon/transfer/rsh_call.h"
-#include "runtime/images.h"
-#include "wire/gen/image.h"
+#include "lib/base/mem.h"
+#include "workload/runtime/images.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,8 +1,8 @@
 #ifndef KITH_DAEMON_IMAGE_RELAY_H
 #define KITH_DAEMON_IMAGE_RELAY_H
 /*
- * The purpose "image": joins a kith-image on one host to a kith-image on another (image/image_peers.h says what they
- * exchange).
+ * The purpose "image": joins a kith-image on one host to a kith-image on another (workload/image/image_peers.h says
+ * what they exchange).
  *
  * Outgoing: kith-image connects to the socket IMAGES_SOCKET of the store and hands over two descriptors with an
  * image_call. When the stream has ended, the relay writes what went wrong to that connection, and closes it. Only the

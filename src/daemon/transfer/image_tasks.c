@@ -1,9 +1,9 @@
 #include "daemon/transfer/image_tasks.h"
 
+#include "core/wire/gen/image.h"
 #include "daemon/transfer/layer_uploads.h"
-#include "runtime/images.h"
-#include "runtime/rundir.h"
-#include "wire/gen/image.h"
+#include "workload/runtime/images.h"
+#include "workload/runtime/rundir.h"
 
 #include <errno.h>
 #include <stdlib.h>

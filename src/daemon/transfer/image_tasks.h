@@ -1,7 +1,7 @@
 #ifndef KITH_DAEMON_IMAGE_TASKS_H
 #define KITH_DAEMON_IMAGE_TASKS_H
-/* EFFECT_IMAGES: writes the catalog and uploads of the image store (runtime/images.h), and runs kith-image for the
- * other tasks. */
+/* EFFECT_IMAGES: writes the catalog and uploads of the image store (workload/runtime/images.h), and runs kith-image
+ * for the other tasks. */
 #include "daemon/transfer/helper_tasks.h"
 #include "daemon/transfer/image_relay.h"
 

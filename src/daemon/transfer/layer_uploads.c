@@ -1,9 +1,9 @@
 #include "daemon/transfer/layer_uploads.h"
 
+#include "core/wire/gen/push.h"
 #include "daemon/transfer/move.h"
-#include "os/file.h"
-#include "runtime/images.h"
-#include "wire/gen/push.h"
+#include "lib/os/file.h"
+#include "workload/runtime/images.h"
 
 #include <errno.h>
 #include <fcntl.h>

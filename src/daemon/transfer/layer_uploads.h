@@ -1,12 +1,12 @@
 #ifndef KITH_DAEMON_LAYER_UPLOADS_H
 #define KITH_DAEMON_LAYER_UPLOADS_H
 /*
- * Appends the parts of pushed layers to their files in the image store (runtime/images.h).
+ * Appends the parts of pushed layers to their files in the image store (workload/runtime/images.h).
  *
  * The size of the file is the only state, so an upload resumes after a lost connection or a restart of the daemon.
  * Nothing is verified here: `kith-image accept` does that before it uses a file.
  */
-#include "base/buf.h"
+#include "lib/base/buf.h"
 
 /* `request` is an encoded put_layer, whose reference and digest the caller has checked. Appends an encoded
  * layer_received to *result, or the reason of a refusal to *why. `max_bytes` 0: no limit. */

@@ -1,9 +1,9 @@
 #include "daemon/transfer/lend.h"
 
-#include "base/mem.h"
 #include "daemon/transfer/program.h"
-#include "runtime/beneath.h"
-#include "runtime/procenv.h"
+#include "lib/base/mem.h"
+#include "workload/runtime/beneath.h"
+#include "workload/runtime/procenv.h"
 
 #include <ctype.h>
 #include <errno.h>

@@ -1,15 +1,15 @@
 #include "daemon/transfer/move.h"
 
-#include "base/mem.h"
 #include "daemon/lineage.h"
 #include "daemon/transfer/lend.h"
 #include "daemon/transfer/program.h"
 #include "daemon/transfer/rsh_call.h"
 #include "daemon/transfer/staging_dir.h"
-#include "os/clock.h"
-#include "os/file.h"
-#include "os/log.h"
-#include "runtime/storage_layout.h"
+#include "lib/base/mem.h"
+#include "lib/os/clock.h"
+#include "lib/os/file.h"
+#include "lib/os/log.h"
+#include "workload/runtime/storage_layout.h"
 
 #include <bsd/sys/queue.h>
 #include <errno.h>
@@ -252,7 +252,7 @@ static void call(struct move *m, const char *argv, size_t len, const int fds[2])
     buf_deinit(&header);
 }
 
-/* It hands its standard input and output over, with what it was called with (src/runner/rsh.h). */
+/* It hands its standard input and output over, with what it was called with (src/workload/runner/rsh.h). */
 static void on_shell(void *arg)
 {
     struct move *m = arg;

@@ -18,8 +18,8 @@
  *
  * Live passes and removals run in order, MOVES_AT_ONCE at a time. Last passes do not wait for them.
  */
+#include "core/wire/event.h"
 #include "daemon/transfer/stream_set.h"
-#include "wire/event.h"
 
 #define MOVES_AT_ONCE        2
 #define MOVES_URGENT_AT_ONCE 4

@@ -1,8 +1,8 @@
 #include "daemon/transfer/pool_relay.h"
 
-#include "base/mem.h"
-#include "wire/gen/backup.h"
-#include "wire/gen/copy.h"
+#include "core/wire/gen/backup.h"
+#include "core/wire/gen/copy.h"
+#include "lib/base/mem.h"
 
 #include <unistd.h>
 

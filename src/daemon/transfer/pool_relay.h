@@ -2,7 +2,7 @@
 #define KITH_DAEMON_POOL_RELAY_H
 /*
  * The purpose "copy": a standby fetches a snapshot from the home of a copy set. Both ends are tasks of kith-backup
- * (backup/pool_transfer.h). A standby names a set and a snapshot, never a path.
+ * (workload/storage/pool_transfer.h). A standby names a set and a snapshot, never a path.
  */
 #include "daemon/transfer/helper_tasks.h"
 #include "daemon/transfer/stream_set.h"

@@ -1,9 +1,9 @@
 #include "daemon/transfer/pool_watch.h"
 
-#include "os/clock.h"
-#include "runtime/storage_layout.h"
-#include "wire/gen/backup.h"
-#include "wire/gen/copy.h"
+#include "core/wire/gen/backup.h"
+#include "core/wire/gen/copy.h"
+#include "lib/os/clock.h"
+#include "workload/runtime/storage_layout.h"
 
 #include <unistd.h>
 

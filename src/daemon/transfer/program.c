@@ -1,8 +1,8 @@
 #include "daemon/transfer/program.h"
 
-#include "base/own_user.h"
-#include "os/spawn.h"
-#include "runtime/procenv.h"
+#include "lib/base/own_user.h"
+#include "lib/os/spawn.h"
+#include "workload/runtime/procenv.h"
 
 #include <errno.h>
 #include <fcntl.h>

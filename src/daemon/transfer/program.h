@@ -9,9 +9,9 @@
  *
  * Each program belongs to one thread.
  */
-#include "base/buf.h"
 #include "daemon/pollset.h"
-#include "os/procfs.h"
+#include "lib/base/buf.h"
+#include "lib/os/procfs.h"
 
 #define PROGRAM_ARGS_MAX 32
 #define PROGRAM_SAID_MAX 1024

@@ -1,10 +1,10 @@
 #ifndef KITH_SHELL_STREAMS_RSH_CALL_H
 #define KITH_SHELL_STREAMS_RSH_CALL_H
 /*
- * What kith-run passes to the daemon when rsync runs it as its remote shell (src/runner/rsh.h): its standard input and
- * output, and its arguments.
+ * What kith-run passes to the daemon when rsync runs it as its remote shell (src/workload/runner/rsh.h): its standard
+ * input and output, and its arguments.
  */
-#include "base/bytes.h"
+#include "lib/base/bytes.h"
 
 #define RSH_CALL_MAX 4096 /* bytes of what rsync's remote shell is called with */
 

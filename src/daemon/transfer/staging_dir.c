@@ -1,7 +1,7 @@
 #include "daemon/transfer/staging_dir.h"
 
-#include "base/own_user.h"
-#include "runtime/procenv.h"
+#include "lib/base/own_user.h"
+#include "workload/runtime/procenv.h"
 
 #include <errno.h>
 #include <pwd.h>

@@ -1,8 +1,8 @@
 #ifndef KITH_SHELL_STREAMS_STAGING_DIR_H
 #define KITH_SHELL_STREAMS_STAGING_DIR_H
 /* The data directory of a slot that is being moved to this host (move.h): its staging path and its owner. */
-#include "base/arena.h"
-#include "base/buf.h"
+#include "lib/base/arena.h"
+#include "lib/base/buf.h"
 
 #include <sys/types.h>
 

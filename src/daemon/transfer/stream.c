@@ -1,7 +1,7 @@
 #include "daemon/transfer/stream.h"
 
-#include "os/clock.h"
-#include "wire/text.h"
+#include "core/wire/text.h"
+#include "lib/os/clock.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -4,10 +4,10 @@
  * One stream: converts between its user's descriptors and frames. It knows nothing of connections. It passes outgoing
  * frames to stream_send(), and stream_set.c delivers incoming ones. The interface for users is in stream_set.h.
  */
-#include "base/buf.h"
+#include "core/wire/frame.h"
 #include "daemon/pollset.h"
 #include "daemon/transfer/stream_set.h"
-#include "wire/frame.h"
+#include "lib/base/buf.h"
 
 #include <bsd/sys/queue.h>
 

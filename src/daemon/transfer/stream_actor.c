@@ -1,6 +1,6 @@
 #include "daemon/transfer/stream_actor.h"
 
-#include "base/mem.h"
+#include "core/pki/keys.h"
 #include "daemon/actor_message.h"
 #include "daemon/transfer/image_tasks.h"
 #include "daemon/transfer/lend.h"
@@ -8,8 +8,8 @@
 #include "daemon/transfer/pool_relay.h"
 #include "daemon/transfer/pool_watch.h"
 #include "daemon/transfer/uploads.h"
-#include "os/clock.h"
-#include "pki/keys.h"
+#include "lib/base/mem.h"
+#include "lib/os/clock.h"
 
 #include <inttypes.h>
 #include <string.h>

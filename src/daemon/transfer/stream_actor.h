@@ -6,8 +6,8 @@
  * Takes jobs (actor_message.h): EFFECT_STREAM, EFFECT_MOVE_DATA, EFFECT_BLOB, EFFECT_IMAGES, EFFECT_DATA_BACKUP,
  * EFFECT_RING. Sends reports: EVENT_DATA_MOVED.
  */
+#include "core/wire/effect.h"
 #include "daemon/net/sockets.h"
-#include "wire/effect.h"
 
 #include <czmq.h>
 

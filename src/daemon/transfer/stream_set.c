@@ -1,10 +1,10 @@
 #include "daemon/transfer/stream_set.h"
 
-#include "base/mem.h"
+#include "daemon/store/identity.h"
 #include "daemon/transfer/bypass.h"
 #include "daemon/transfer/stream.h"
-#include "os/clock.h"
-#include "store/identity.h"
+#include "lib/base/mem.h"
+#include "lib/os/clock.h"
 
 #include <assert.h>
 #include <string.h>

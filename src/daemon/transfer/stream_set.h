@@ -21,9 +21,9 @@
  *
  * Single-threaded and non-blocking. Limits: STREAMS_MAX concurrent streams, and FLOW_ROOM buffered bytes for each.
  */
+#include "core/wire/effect.h"
 #include "daemon/net/dial.h"
 #include "daemon/transfer/flow.h"
-#include "wire/effect.h"
 
 #define STREAMS_MAX     16
 #define STREAMS_OPEN_US (10 * KITH_SEC) /* to be connected, and answered */

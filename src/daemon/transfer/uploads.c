@@ -1,13 +1,13 @@
 #include "daemon/transfer/uploads.h"
 
-#include "base/mem.h"
-#include "base/volume_names.h"
 #include "daemon/lineage.h"
 #include "daemon/transfer/move.h"
 #include "daemon/transfer/staging_dir.h"
-#include "os/clock.h"
-#include "runtime/rundir.h"
-#include "runtime/storage_layout.h"
+#include "lib/base/mem.h"
+#include "lib/base/volume_names.h"
+#include "lib/os/clock.h"
+#include "workload/runtime/rundir.h"
+#include "workload/runtime/storage_layout.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,13 +1,13 @@
 #ifndef KITH_DAEMON_UPLOADS_H
 #define KITH_DAEMON_UPLOADS_H
 /*
- * EFFECT_BLOB: writes the blobs that clients upload (runtime/storage_layout.h).
+ * EFFECT_BLOB: writes the blobs that clients upload (workload/runtime/storage_layout.h).
  *
  * The parts go into a file without a name, so an upload that breaks off leaves nothing, even after a crash. The file
  * gets its name when it is complete, has the stated digest and is on disk. The reserve of move.h is kept free.
  */
-#include "base/buf.h"
-#include "wire/effect.h"
+#include "core/wire/effect.h"
+#include "lib/base/buf.h"
 
 #define UPLOADS_MAX     16
 #define UPLOADS_IDLE_US (2 * KITH_MIN)

@@ -1,8 +1,8 @@
 #include "metrics/analysis/backtest.h"
 
-#include "base/mem.h"
-#include "control/scaling/scale_policy.h"
-#include "control/scaling/work.h"
+#include "core/control/scaling/scale_policy.h"
+#include "core/control/scaling/work.h"
+#include "lib/base/mem.h"
 #include "metrics/analysis/history_series.h"
 #include "metrics/forecast/minutes.h"
 

@@ -1,13 +1,13 @@
 #ifndef KITH_METRICS_ANALYSIS_BACKTEST_H
 #define KITH_METRICS_ANALYSIS_BACKTEST_H
 /*
- * Replays the recorded load of a service through the autoscaler (control/scaling/scale_policy.h), and compares the
+ * Replays the recorded load of a service through the autoscaler (core/control/scaling/scale_policy.h), and compares the
  * outcome with that of a fixed number of instances. The replay assumes that the load does not depend on the number of
  * instances, and that a new instance is ready in the next step.
  */
-#include "base/buf.h"
-#include "wire/gen/history.h"
-#include "wire/gen/service.h"
+#include "core/wire/gen/history.h"
+#include "core/wire/gen/service.h"
+#include "lib/base/buf.h"
 
 #include <jansson.h>
 

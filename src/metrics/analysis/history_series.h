@@ -4,8 +4,8 @@
  * Helpers for the responses to `get_history`. Each host stores only its own metrics, so a client combines the responses
  * of several hosts. A value in a response is the measurement plus 1, and 0 is a gap.
  */
-#include "base/arena.h"
-#include "wire/gen/history.h"
+#include "core/wire/gen/history.h"
+#include "lib/base/arena.h"
 
 /* Whether the name of a series ends with `suffix`, and has more than that. */
 bool history_series_has_suffix(struct bytes name, const char *suffix);

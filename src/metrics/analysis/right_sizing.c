@@ -1,8 +1,8 @@
 #include "metrics/analysis/right_sizing.h"
 
-#include "spec/service_write.h"
-#include "view/chart.h"
-#include "view/view_yaml.h"
+#include "formats/spec/service_write.h"
+#include "formats/view/chart.h"
+#include "formats/view/view_yaml.h"
 
 #include <math.h>
 #include <stdlib.h>

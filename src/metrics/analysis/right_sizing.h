@@ -6,11 +6,11 @@
  * Each host estimates the needs of its own instances (metrics/forecast/capacity.h). The advice for a service is the
  * largest estimate, rounded up to 0.01 CPU and 1 MiB. A request within 10 % of the advice is left alone.
  */
-#include "base/buf.h"
+#include "core/wire/gen/client.h"
+#include "core/wire/gen/history.h"
+#include "lib/base/buf.h"
 #include "metrics/forecast/capacity.h"
 #include "metrics/store/packed_value.h"
-#include "wire/gen/client.h"
-#include "wire/gen/history.h"
 
 #include <jansson.h>
 

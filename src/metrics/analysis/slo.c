@@ -1,6 +1,6 @@
 #include "metrics/analysis/slo.h"
 
-#include "base/mem.h"
+#include "lib/base/mem.h"
 #include "metrics/analysis/history_series.h"
 
 #include <stdlib.h>

@@ -1,12 +1,13 @@
 #ifndef KITH_METRICS_ANALYSIS_SLO_H
 #define KITH_METRICS_ANALYSIS_SLO_H
 /*
- * Computes the rows of the SLO report (view/sla_report.h) from the history, and the monthly cost of each service.
+ * Computes the rows of the SLO report (formats/view/sla_report.h) from the history, and the monthly cost of each
+ * service.
  *
  * A host's cost is the value of its tag `cost`. The instances on a host share it equally.
  */
-#include "view/sla_report.h"
-#include "wire/gen/client.h"
+#include "core/wire/gen/client.h"
+#include "formats/view/sla_report.h"
 
 /* Every host records the availability of all services, but only the latency of its own instances. */
 #define SLO_AVAILABLE_SERIES "service/*/available"

@@ -1,8 +1,8 @@
 #include "metrics/analysis/top.h"
 
-#include "base/mem.h"
-#include "view/chart.h"
-#include "view/safe.h"
+#include "formats/view/chart.h"
+#include "formats/view/safe.h"
+#include "lib/base/mem.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,9 +1,9 @@
 #ifndef KITH_METRICS_ANALYSIS_TOP_H
 #define KITH_METRICS_ANALYSIS_TOP_H
 /* The current load of the live hosts and of their instances, the busiest first, as `kith top` shows it. */
-#include "base/buf.h"
-#include "wire/gen/client.h"
-#include "wire/gen/history.h"
+#include "core/wire/gen/client.h"
+#include "core/wire/gen/history.h"
+#include "lib/base/buf.h"
 
 #include <jansson.h>
 

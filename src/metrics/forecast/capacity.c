@@ -1,6 +1,6 @@
 #include "metrics/forecast/capacity.h"
 
-#include "base/mem.h"
+#include "lib/base/mem.h"
 #include "metrics/store/packed_value.h"
 
 #include <math.h>

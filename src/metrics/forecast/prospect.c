@@ -1,6 +1,6 @@
 #include "metrics/forecast/prospect.h"
 
-#include "base/mem.h"
+#include "lib/base/mem.h"
 #include "metrics/forecast/minutes.h"
 #include "metrics/store/packed_value.h"
 #include "metrics/store/window.h"

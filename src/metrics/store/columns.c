@@ -1,6 +1,6 @@
 #include "metrics/store/columns.h"
 
-#include "base/mem.h"
+#include "lib/base/mem.h"
 
 #include <string.h>
 

@@ -1,6 +1,6 @@
 #include "metrics/store/history.h"
 
-#include "base/mem.h"
+#include "lib/base/mem.h"
 #include "metrics/store/history_internal.h"
 #include "metrics/store/packed_value.h"
 

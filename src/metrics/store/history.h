@@ -11,7 +11,7 @@
  * A series gets a column when it is first added. If none is free, it takes the column of the least recently updated
  * series, but never that of a series that is still being updated.
  */
-#include "base/bytes.h"
+#include "lib/base/bytes.h"
 #include "metrics/store/layout.h"
 
 struct history;

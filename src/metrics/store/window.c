@@ -1,6 +1,6 @@
 #include "metrics/store/window.h"
 
-#include "base/mem.h"
+#include "lib/base/mem.h"
 #include "metrics/store/history_internal.h"
 
 /* The one to read: it reaches back so far, or is the longest. Its last row is not over yet, so one more is needed. */

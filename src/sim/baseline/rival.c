@@ -1,6 +1,6 @@
 #include "sim/baseline/rival.h"
 
-#include "base/mem.h"
+#include "lib/base/mem.h"
 #include "sim/baseline/swim.h"
 #include "sim/script.h"
 

@@ -1,6 +1,6 @@
 #include "sim/baseline/swim.h"
 
-#include "base/mem.h"
+#include "lib/base/mem.h"
 
 #define RELAYS 16
 #define NOBODY UINT32_MAX

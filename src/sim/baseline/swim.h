@@ -20,8 +20,8 @@
  *
  * Members are numbers. Like a peer, this is a state machine: frames and time go in, frames and view changes come out.
  */
-#include "base/rng.h"
-#include "base/time.h"
+#include "lib/base/rng.h"
+#include "lib/base/time.h"
 
 #include <stdbool.h>
 #include <stddef.h>

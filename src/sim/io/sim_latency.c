@@ -1,8 +1,8 @@
 #include "sim/io/sim_latency.h"
 
-#include "base/buf.h"
-#include "base/mem.h"
-#include "os/spawn.h"
+#include "lib/base/buf.h"
+#include "lib/base/mem.h"
+#include "lib/os/spawn.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 #include "sim/io/sim_report.h"
 
-#include "base/json_writer.h"
-#include "wire/text.h"
+#include "core/wire/text.h"
+#include "lib/base/json_writer.h"
 
 #include <stdio.h>
 #include <string.h>

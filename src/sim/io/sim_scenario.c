@@ -1,7 +1,7 @@
 #include "sim/io/sim_scenario.h"
 
-#include "spec/service_file.h"
-#include "spec/spec_load.h"
+#include "formats/spec/service_file.h"
+#include "formats/spec/spec_load.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -5,9 +5,9 @@
  * member's name. It is taken away when the machine has asked. The answers gather in DATA/moved: NUMBER BYTES WHY. DATA
  * is $KITH_MOVES.
  */
-#include "peer/peer.h"
-#include "state/members.h"
-#include "wire/frame.h"
+#include "core/peer/peer.h"
+#include "core/state/members.h"
+#include "core/wire/frame.h"
 
 #include <stdio.h>
 #include <stdlib.h>

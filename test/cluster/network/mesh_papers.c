@@ -9,12 +9,12 @@
  *                                                    each, or on the first M, is an instance of `api` at port 8080
  *   mesh-papers forged HOST CN DNS                   key and certificate that no honest host issues
  */
-#include "base/arena.h"
-#include "base/mem.h"
-#include "mesh/haproxy_config.h"
-#include "mesh/haproxy_tls.h"
-#include "pki/armor.h"
-#include "pki/mesh_identity.h"
+#include "core/mesh/haproxy_config.h"
+#include "core/mesh/haproxy_tls.h"
+#include "core/pki/armor.h"
+#include "core/pki/mesh_identity.h"
+#include "lib/base/arena.h"
+#include "lib/base/mem.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -27,7 +27,7 @@ RENEWALS = 100
 LIFE_S = 20  # of a renewed certificate, at least. A new one may have only half of its life left
 JOINS = int(os.environ.get("KITH_JOINS", "30"))  # hosts that join, so many a minute:
 JOINS_A_MINUTE = 500
-AT_ONCE, EVERY_S = 5, 5  # how often HAProxy reads its file for them (src/mesh/reloads.h)
+AT_ONCE, EVERY_S = 5, 5  # how often HAProxy reads its file for them (src/core/mesh/reloads.h)
 NET = loopback_net()
 
 CONFIGURATION = """

@@ -5,7 +5,7 @@ unit_sources = files(
     '../../../src/cmd/kithd/kithd_flags.c',
     '../../../src/cmd/kithd/kithd_http.c',
 )
-unit_deps = [kith_spec_dep, kith_view_dep, kith_daemon_dep, kith_api_dns_dep, kith_http_dep]
+unit_deps = [kith_spec_dep, kith_view_dep, kith_daemon_dep, kith_api_dns_dep, kith_api_http_dep]
 
 # `kith` as a program: used wrongly, without a cluster, and against a peer that answers from a script.
 test(

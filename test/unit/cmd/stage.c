@@ -1,7 +1,7 @@
 #include "stage.h"
 
+#include "core/wire/frame.h"
 #include "test.h"
-#include "wire/frame.h"
 
 #include <czmq.h>
 

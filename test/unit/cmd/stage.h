@@ -4,7 +4,7 @@
  * A daemon's ipc socket without a daemon: answers each kind of request as it was told to, in order, and keeps what
  * it was asked. `kith` itself is run as a program against it.
  */
-#include "wire/wire.h"
+#include "core/wire/wire.h"
 
 #include <stdbool.h>
 

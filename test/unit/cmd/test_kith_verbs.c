@@ -1,7 +1,7 @@
 /* Every verb of `kith` that asks a peer, against one that answers from a script. */
+#include "core/wire/gen/image.h"
 #include "stage.h"
 #include "test.h"
-#include "wire/gen/image.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,8 +1,8 @@
 #include "test.h"
 
-#include "base/default_ports.h"
 #include "cmd/kithd/kithd_flags.h"
-#include "os/own_addr.h"
+#include "lib/base/default_ports.h"
+#include "lib/os/own_addr.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -3,12 +3,12 @@
 
 #include "test.h"
 
-#include "base/mem.h"
 #include "daemon/actor_message.h"
-#include "os/clock.h"
-#include "os/procfs.h"
+#include "lib/base/mem.h"
+#include "lib/os/clock.h"
+#include "lib/os/procfs.h"
 #include "rig.h"
-#include "runtime/rundir.h"
+#include "workload/runtime/rundir.h"
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>

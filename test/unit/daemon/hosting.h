@@ -1,9 +1,9 @@
 #ifndef KITH_TEST_SHELL_HOSTING_H
 #define KITH_TEST_SHELL_HOSTING_H
 /* A host of its own for tests of real processes: the actor of daemon/supervise/procs.h, asked and listened to. */
+#include "core/wire/event.h"
 #include "daemon/actor_message.h"
 #include "daemon/supervise/procs.h"
-#include "wire/event.h"
 
 struct host {
     char *data;

@@ -1,6 +1,6 @@
 #include "rig.h"
-#include "base/default_ports.h"
-#include "os/clock.h"
+#include "lib/base/default_ports.h"
+#include "lib/os/clock.h"
 #include <assert.h>
 #include <dirent.h>
 #include <ftw.h>

@@ -1,8 +1,8 @@
 #ifndef KITH_TEST_STORED_OUTPUT_H
 #define KITH_TEST_STORED_OUTPUT_H
 /* Run directories with output, as kithd and kith-run leave them. */
-#include "runtime/outlog.h"
-#include "runtime/rundir.h"
+#include "workload/runtime/outlog.h"
+#include "workload/runtime/rundir.h"
 
 #define STORED_T0 INT64_C(1700000000000)
 

@@ -1,8 +1,8 @@
 #include "test.h"
 
-#include "base/mem.h"
 #include "daemon/pollset.h"
-#include "os/clock.h"
+#include "lib/base/mem.h"
+#include "lib/os/clock.h"
 #include <unistd.h>
 
 #define BRIEFLY (5 * KITH_MS)

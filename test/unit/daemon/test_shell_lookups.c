@@ -1,7 +1,7 @@
 /* Readers learn of the file's age, and the thread that writes it sleeps while there is nothing to be written. */
 #include "daemon/actor_message.h"
 #include "daemon/shell_lookups.h"
-#include "store/lookup_table.h"
+#include "daemon/store/lookup_table.h"
 
 #include "test.h"
 

@@ -2,9 +2,9 @@
 #include "test.h"
 
 #include "daemon/actor_message.h"
+#include "daemon/store/store_backup.h"
 #include "daemon/writer.h"
 #include "rig.h"
-#include "store/store_backup.h"
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,8 +1,8 @@
 #include "sim/measure.h"
 
-#include "base/mem.h"
-#include "wire/frame.h"
-#include "wire/gen/service.h"
+#include "core/wire/frame.h"
+#include "core/wire/gen/service.h"
+#include "lib/base/mem.h"
 
 #include "test.h"
 

@@ -1,6 +1,6 @@
 #include "sim/net.h"
 
-#include "base/mem.h"
+#include "lib/base/mem.h"
 
 #include "test.h"
 

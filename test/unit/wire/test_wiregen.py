@@ -91,7 +91,7 @@ class Generator(unittest.TestCase):
         other = 'doc="x"\n[[struct]]\nname="twig"\nfields=[{id=1, name="leaf", type="struct:leaf"}]\n'
         with Folder(a=GOOD, b=other) as folder:
             self.assertEqual(folder.generate().returncode, 0)
-            self.assertIn('#include "wire/gen/a.h"', folder.outputs()["b.h"])
+            self.assertIn('#include "core/wire/gen/a.h"', folder.outputs()["b.h"])
 
     def test_files_that_refer_to_each_other(self):
         a = GOOD + '[[struct]]\nname="x"\nfields=[{id=1, name="y", type="struct:y", optional=true}]\n'

@@ -1,15 +1,15 @@
 /* The verbs about who may do what: roles, tokens, whoami and can. */
-#include "auth/access_text.h"
-#include "auth/rolebook.h"
+#include "client/connection/operator_dir.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/deploy/files.h"
 #include "cmd/kith/object.h"
-#include "connection/operator_dir.h"
-#include "spec/role_file.h"
-#include "store/identity.h"
-#include "view/access_fields.h"
-#include "view/rfc3339.h"
-#include "view/view_yaml.h"
+#include "core/auth/access_text.h"
+#include "core/auth/rolebook.h"
+#include "daemon/store/identity.h"
+#include "formats/spec/role_file.h"
+#include "formats/view/access_fields.h"
+#include "formats/view/rfc3339.h"
+#include "formats/view/view_yaml.h"
 
 #include <unistd.h>
 

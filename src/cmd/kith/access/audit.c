@@ -1,13 +1,13 @@
 #include "cmd/kith/access/audit.h"
 
-#include "admin/audit_logs.h"
-#include "admin/audit_summary.h"
-#include "admin/audit_verify.h"
-#include "base/mem.h"
-#include "spec/units.h"
-#include "view/audit_fields.h"
-#include "view/safe.h"
-#include "view/view_logs.h"
+#include "client/admin/audit_logs.h"
+#include "client/admin/audit_summary.h"
+#include "client/admin/audit_verify.h"
+#include "formats/spec/units.h"
+#include "formats/view/audit_fields.h"
+#include "formats/view/safe.h"
+#include "formats/view/view_logs.h"
+#include "lib/base/mem.h"
 
 #include <string.h>
 #include <sys/stat.h>

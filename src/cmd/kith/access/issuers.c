@@ -1,8 +1,8 @@
 /* The verbs about issuers of OpenID Connect. */
+#include "api/oidc/issuer.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/deploy/files.h"
-#include "oidc/issuer.h"
-#include "spec/issuer_file.h"
+#include "formats/spec/issuer_file.h"
 
 static int read_issuer(void *ret, struct bytes text, struct arena *mem, struct spec_errors *errors)
 {

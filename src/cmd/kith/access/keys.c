@@ -1,11 +1,11 @@
 /* The commands about the keys of a cluster and of its users, and `kith token new`. */
-#include "admin/credentials.h"
-#include "admin/key_rotation.h"
+#include "client/admin/credentials.h"
+#include "client/admin/key_rotation.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/object.h"
-#include "view/rfc3339.h"
-#include "view/view_yaml.h"
-#include "wire/text.h"
+#include "core/wire/text.h"
+#include "formats/view/rfc3339.h"
+#include "formats/view/view_yaml.h"
 
 #include <string.h>
 

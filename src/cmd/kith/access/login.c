@@ -1,11 +1,11 @@
 /* `kith login` and `kith logout`. */
-#include "admin/credentials.h"
+#include "api/oidc/browser_login.h"
+#include "api/oidc/fetch.h"
+#include "client/admin/credentials.h"
+#include "client/connection/operator_dir.h"
 #include "cmd/kith/ask.h"
-#include "connection/operator_dir.h"
-#include "oidc/browser_login.h"
-#include "oidc/fetch.h"
-#include "os/spawn.h"
-#include "wire/gen/access.h"
+#include "core/wire/gen/access.h"
+#include "lib/os/spawn.h"
 
 #include <errno.h>
 #include <stdlib.h>

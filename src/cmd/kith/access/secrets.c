@@ -1,10 +1,10 @@
 /* The verbs about secrets. A value is encrypted here, before any peer sees it. */
 #include "cmd/kith/access/secrets.h"
 
-#include "base/name_syntax.h"
 #include "cmd/kith/ask.h"
-#include "pki/sealed.h"
-#include "wire/gen/secret.h"
+#include "core/pki/sealed.h"
+#include "core/wire/gen/secret.h"
+#include "lib/base/name_syntax.h"
 
 #include <errno.h>
 #include <fcntl.h>

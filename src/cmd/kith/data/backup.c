@@ -1,5 +1,5 @@
 /* `kith backup`, which saves the cluster state, and `kith restore --drill`. */
-#include "admin/drill_runner.h"
+#include "client/admin/drill_runner.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/data/drill.h"
 

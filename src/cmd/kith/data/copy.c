@@ -1,7 +1,7 @@
 /* `kith cp`: files into and out of a running instance, by its own sh and tar. */
+#include "client/connection/exec_session.h"
+#include "client/deploy/local_program.h"
 #include "cmd/kith/short_names.h"
-#include "connection/exec_session.h"
-#include "deploy/local_program.h"
 
 #include <errno.h>
 #include <fcntl.h>

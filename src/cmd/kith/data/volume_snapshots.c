@@ -1,8 +1,8 @@
 /* The subcommands for snapshots of named volumes. */
-#include "base/volume_names.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/data/volumes.h"
-#include "wire/gen/snapshot.h"
+#include "core/wire/gen/snapshot.h"
+#include "lib/base/volume_names.h"
 
 /* `snapshot` may be NULL. */
 static int read_request(struct kith *k, struct change_volume_snapshot *request,

@@ -1,11 +1,11 @@
 #include "cmd/kith/data/volumes.h"
 
-#include "base/volume_names.h"
+#include "client/connection/wait.h"
+#include "client/deploy/local_program.h"
+#include "client/deploy/upload.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/deploy/stacks.h"
-#include "connection/wait.h"
-#include "deploy/local_program.h"
-#include "deploy/upload.h"
+#include "lib/base/volume_names.h"
 
 #include <string.h>
 

@@ -1,7 +1,7 @@
 #ifndef KITH_CMD_KITH_VOLUMES_H
 #define KITH_CMD_KITH_VOLUMES_H
 /* The subcommands for named volumes. */
-#include "admin/volume_changes.h"
+#include "client/admin/volume_changes.h"
 #include "cmd/kith/kith.h"
 
 int kith_volumes(struct kith *k);

@@ -1,14 +1,14 @@
 /* The verbs about service files: validate and apply. */
-#include "bus/rpc/function_book.h"
+#include "addons/bus/rpc/function_book.h"
+#include "client/connection/wait.h"
+#include "client/deploy/digests.h"
+#include "client/deploy/preview.h"
+#include "client/deploy/upload.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/deploy/batch.h"
 #include "cmd/kith/deploy/files.h"
 #include "cmd/kith/object.h"
-#include "connection/wait.h"
-#include "deploy/digests.h"
-#include "deploy/preview.h"
-#include "deploy/upload.h"
-#include "view/view_yaml.h"
+#include "formats/view/view_yaml.h"
 
 #include <stdlib.h>
 #include <string.h>

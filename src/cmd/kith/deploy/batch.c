@@ -1,12 +1,12 @@
 /* `kith batch`, single commands with terms, and the verbs about changes, references and the registry. */
 #include "cmd/kith/deploy/batch.h"
 
+#include "client/connection/wait.h"
+#include "client/deploy/upload.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/deploy/files.h"
-#include "connection/wait.h"
-#include "deploy/upload.h"
-#include "spec/batch_file.h"
-#include "spec/relative_paths.h"
+#include "formats/spec/batch_file.h"
+#include "formats/spec/relative_paths.h"
 
 #include <string.h>
 

@@ -2,7 +2,7 @@
 #define KITH_CMD_KITH_BATCH_H
 /* A change with --expect, --depends or --deadline, which is sent as a batch of one command. */
 #include "cmd/kith/kith.h"
-#include "wire/gen/batch.h"
+#include "core/wire/gen/batch.h"
 
 /* The command line has one of these flags. */
 bool batch_has_terms(const struct kith *k);

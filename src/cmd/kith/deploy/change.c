@@ -1,9 +1,9 @@
 /* The verbs that change one service. */
+#include "client/connection/wait.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/deploy/batch.h"
 #include "cmd/kith/hosts/halt.h"
-#include "connection/wait.h"
-#include "spec/units.h"
+#include "formats/spec/units.h"
 
 #include <stdlib.h>
 #include <string.h>

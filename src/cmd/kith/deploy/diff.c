@@ -1,13 +1,13 @@
 /* What a service file would change, and the file that a service could have been made from. */
+#include "client/deploy/digests.h"
+#include "client/deploy/preview.h"
+#include "client/deploy/upload.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/deploy/files.h"
 #include "cmd/kith/object.h"
-#include "deploy/digests.h"
-#include "deploy/preview.h"
-#include "deploy/upload.h"
-#include "spec/service_write.h"
-#include "view/view.h"
-#include "view/view_yaml.h"
+#include "formats/spec/service_write.h"
+#include "formats/view/view.h"
+#include "formats/view/view_yaml.h"
 
 #include <string.h>
 

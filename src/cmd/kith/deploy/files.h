@@ -1,8 +1,8 @@
 #ifndef KITH_CMD_KITH_DEPLOY_FILES_H
 #define KITH_CMD_KITH_DEPLOY_FILES_H
 /* The service files that a command line names. */
+#include "client/deploy/service_files.h"
 #include "cmd/kith/kith.h"
-#include "deploy/service_files.h"
 
 /* service_files_read() of all words after the command. Local files that the services mount are added to k->uploads. */
 int files_read(struct kith *k, struct service_file *ret, struct arena *mem, const char *then);

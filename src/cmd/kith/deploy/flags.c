@@ -1,13 +1,13 @@
 /* `kith flag`: feature flags. A verb that changes a part of one reads it, changes it here, and puts all of it. */
 #include "cmd/kith/ask.h"
 #include "cmd/kith/deploy/files.h"
-#include "flags/flag_check.h"
-#include "flags/flag_pack.h"
-#include "spec/flag_file.h"
-#include "spec/flag_text.h"
-#include "view/flag_fields.h"
-#include "view/safe.h"
-#include "view/view_yaml.h"
+#include "core/flags/flag_check.h"
+#include "core/flags/flag_pack.h"
+#include "formats/spec/flag_file.h"
+#include "formats/spec/flag_text.h"
+#include "formats/view/flag_fields.h"
+#include "formats/view/safe.h"
+#include "formats/view/view_yaml.h"
 
 #include <string.h>
 

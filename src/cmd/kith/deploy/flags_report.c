@@ -1,8 +1,8 @@
 /* `kith flag report`: how requests went and what users did, for scripts and logs. */
 #include "cmd/kith/ask.h"
-#include "flags/flag_check.h"
-#include "flags/flag_tally.h"
-#include "spec/units.h"
+#include "core/flags/flag_check.h"
+#include "core/flags/flag_tally.h"
+#include "formats/spec/units.h"
 
 #include <math.h>
 #include <poll.h>

@@ -1,12 +1,12 @@
 /* `kith import compose`: a Compose file as a service file. */
 #include "cmd/kith/deploy/stacks.h"
-#include "compose/deployment.h"
-#include "compose/flat.h"
-#include "compose/unseal.h"
-#include "image/image_inspect.h"
-#include "spec/service_file.h"
-#include "spec/service_write.h"
-#include "view/safe.h"
+#include "formats/compose/deployment.h"
+#include "formats/compose/flat.h"
+#include "formats/compose/unseal.h"
+#include "formats/spec/service_file.h"
+#include "formats/spec/service_write.h"
+#include "formats/view/safe.h"
+#include "workload/image/image_inspect.h"
 
 #define NOT_IMPORTED "this cannot be imported"
 /* The import works without the images, so it does not wait long for a registry. */

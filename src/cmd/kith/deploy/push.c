@@ -1,10 +1,10 @@
 /* `kith push`: send a local image to the cluster. */
+#include "client/deploy/pushing.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/deploy/stacks.h"
 #include "cmd/kith/object.h"
-#include "deploy/pushing.h"
-#include "view/view_yaml.h"
-#include "wire/image_reference.h"
+#include "core/wire/image_reference.h"
+#include "formats/view/view_yaml.h"
 
 static struct bytes text_flag(const struct kith *k, enum flag_id id)
 {

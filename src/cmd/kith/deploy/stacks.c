@@ -1,13 +1,13 @@
 #include "cmd/kith/deploy/stacks.h"
 
+#include "client/connection/suggest.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/object.h"
 #include "cmd/kith/terminal.h"
-#include "compose/deployment.h"
-#include "compose/origin.h"
-#include "connection/suggest.h"
-#include "view/stack_fields.h"
-#include "view/view_table.h"
+#include "formats/compose/deployment.h"
+#include "formats/compose/origin.h"
+#include "formats/view/stack_fields.h"
+#include "formats/view/view_table.h"
 
 static struct compose_list list_flag(const struct kith *k, enum flag_id id)
 {

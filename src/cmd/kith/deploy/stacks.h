@@ -1,8 +1,8 @@
 #ifndef KITH_CMD_KITH_STACKS_H
 #define KITH_CMD_KITH_STACKS_H
 /* Which Compose project and which stack a command is about, by -f, -p, --env-file and --profile. */
+#include "client/deploy/local_project.h"
 #include "cmd/kith/kith.h"
-#include "deploy/local_project.h"
 
 #define COMPOSE_FLAGS                                                                              \
     (FLAG_BIT(FLAG_COMPOSE_FILE) | FLAG_BIT(FLAG_STACK) | FLAG_BIT(FLAG_ENV_FILE) |                \

@@ -1,13 +1,13 @@
 /* The verbs about bridges between clusters. A token's secret is made here and goes to no peer of this cluster. */
-#include "admin/credentials.h"
+#include "client/admin/credentials.h"
+#include "client/connection/operator_dir.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/object.h"
-#include "connection/operator_dir.h"
-#include "pki/armor.h"
-#include "store/identity.h"
-#include "view/rfc3339.h"
-#include "view/view_yaml.h"
-#include "wire/gen/bridge.h"
+#include "core/pki/armor.h"
+#include "core/wire/gen/bridge.h"
+#include "daemon/store/identity.h"
+#include "formats/view/rfc3339.h"
+#include "formats/view/view_yaml.h"
 
 #define LABEL      "KITH BRIDGE"
 #define TOKEN_MS   INT64_C(3600000)

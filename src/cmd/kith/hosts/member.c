@@ -1,5 +1,5 @@
 /* The commands about members: join, leave, forget, voters reset, and stop --all. */
-#include "admin/shutdown.h"
+#include "client/admin/shutdown.h"
 #include "cmd/kith/hosts/halt.h"
 
 #define DATA_TIMEOUT_MS     2000

@@ -1,6 +1,6 @@
 /* The verbs about realms: what one cluster runs and another stands by for. */
 #include "cmd/kith/ask.h"
-#include "wire/gen/bridge.h"
+#include "core/wire/gen/bridge.h"
 
 static int bad_name(struct kith *k)
 {

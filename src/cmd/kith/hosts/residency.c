@@ -1,12 +1,12 @@
 /* The verbs about where data may go: residency and cluster place. */
+#include "client/connection/operator_dir.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/deploy/files.h"
-#include "connection/operator_dir.h"
-#include "spec/residency_file.h"
-#include "view/view.h"
-#include "wire/text.h"
+#include "core/wire/text.h"
+#include "formats/spec/residency_file.h"
+#include "formats/view/view.h"
 
-#define CONTEXT "kith place" /* control/federation/residency.h */
+#define CONTEXT "kith place" /* core/control/federation/residency.h */
 
 static int read_rules(void *ret, struct bytes text, struct arena *mem, struct spec_errors *errors)
 {

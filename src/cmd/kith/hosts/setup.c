@@ -1,16 +1,16 @@
 #include "cmd/kith/hosts/setup.h"
 
-#include "admin/credentials.h"
-#include "admin/host_setup.h"
-#include "base/ipaddr.h"
-#include "client/address.h"
+#include "client/admin/credentials.h"
+#include "client/admin/host_setup.h"
+#include "client/libkith/address.h"
+#include "client/remote/bind_choice.h"
+#include "client/remote/port_check.h"
+#include "client/remote/provision.h"
+#include "client/remote/ssh_tunnel.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/object.h"
-#include "remote/bind_choice.h"
-#include "remote/port_check.h"
-#include "remote/provision.h"
-#include "remote/ssh_tunnel.h"
-#include "view/safe.h"
+#include "formats/view/safe.h"
+#include "lib/base/ipaddr.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -219,7 +219,7 @@ static int dial(struct kith *k)
     return error ? kith_failed("kithd is not running (%s: %s)", path, strerror(error)) : KITH_DONE;
 }
 
-/* The input is described in remote/provision.c. */
+/* The input is described in client/remote/provision.c. */
 static int join(struct kith *k)
 {
     struct buf input = {0};

@@ -1,5 +1,5 @@
 /* `kith advise`. */
-#include "admin/history_query.h"
+#include "client/admin/history_query.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/object.h"
 #include "metrics/analysis/right_sizing.h"

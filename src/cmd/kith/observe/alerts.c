@@ -1,9 +1,9 @@
 /* `kith alerts`: what is wrong, and what is judged. */
 #include "cmd/kith/ask.h"
 #include "cmd/kith/deploy/files.h"
-#include "spec/alert_file.h"
-#include "spec/units.h"
-#include "view/view_alerts.h"
+#include "formats/spec/alert_file.h"
+#include "formats/spec/units.h"
+#include "formats/view/view_alerts.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,10 +1,10 @@
 /* `kith scale backtest`. */
 #include "metrics/analysis/backtest.h"
-#include "admin/history_query.h"
+#include "client/admin/history_query.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/deploy/files.h"
 #include "cmd/kith/object.h"
-#include "spec/units.h"
+#include "formats/spec/units.h"
 
 #include <string.h>
 

@@ -1,9 +1,9 @@
 /* The commands about the dependencies of services, and about their health. */
-#include "wire/gen/graph.h"
+#include "core/wire/gen/graph.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/terminal.h"
-#include "view/graph_tree.h"
-#include "wire/gen/health.h"
+#include "core/wire/gen/health.h"
+#include "formats/view/graph_tree.h"
 
 #define CHECK_TIMEOUT_MS                                                                           \
     (2 * 60 * 1000)       /* the daemon gives up earlier, after the timeout of the check */

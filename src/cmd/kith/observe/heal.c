@@ -1,7 +1,7 @@
 /* `kith heal`: what was mended by itself, and by which work flows. */
 #include "cmd/kith/ask.h"
 #include "cmd/kith/deploy/files.h"
-#include "spec/heal_file.h"
+#include "formats/spec/heal_file.h"
 
 int kith_heal(struct kith *k)
 {

@@ -1,5 +1,5 @@
 /* `kith logs` and `kith events`. */
-#include "admin/log_printer.h"
+#include "client/admin/log_printer.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/deploy/stacks.h"
 

@@ -1,12 +1,12 @@
 /* `kith plot`, `kith forecast` and `kith top`. */
-#include "admin/history_query.h"
+#include "client/admin/history_query.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/terminal.h"
+#include "formats/view/chart.h"
+#include "formats/view/view_forecast.h"
+#include "formats/view/view_history.h"
+#include "formats/view/view_yaml.h"
 #include "metrics/analysis/top.h"
-#include "view/chart.h"
-#include "view/view_forecast.h"
-#include "view/view_history.h"
-#include "view/view_yaml.h"
 
 #define DEFAULT_SINCE_MS (60 * 60 * 1000)
 #define TOP_REFRESH_US   (2 * KITH_SEC)

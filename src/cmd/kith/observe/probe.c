@@ -1,9 +1,9 @@
 /* `kith probe`. It connects to each address separately, so it also works when the cluster does not. */
-#include "client/address.h"
+#include "client/diagnose/probe_output.h"
+#include "client/libkith/address.h"
+#include "client/remote/ssh.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/object.h"
-#include "diagnose/probe_output.h"
-#include "remote/ssh.h"
 
 static void diagnose_failure(struct kith *k, struct probe_peer *p, enum kith_client_result r)
 {

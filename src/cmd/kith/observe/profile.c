@@ -1,12 +1,12 @@
 /* `kith profile`. */
-#include "base/mem.h"
+#include "addons/profiler/profile_page.h"
+#include "addons/profiler/profile_sum.h"
+#include "addons/profiler/profile_targets.h"
+#include "addons/profiler/profile_text.h"
 #include "cmd/kith/ask.h"
-#include "os/file.h"
-#include "profiler/profile_page.h"
-#include "profiler/profile_sum.h"
-#include "profiler/profile_targets.h"
-#include "profiler/profile_text.h"
-#include "view/view_yaml.h"
+#include "formats/view/view_yaml.h"
+#include "lib/base/mem.h"
+#include "lib/os/file.h"
 
 #include <signal.h>
 #include <string.h>

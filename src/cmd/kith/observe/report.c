@@ -1,8 +1,8 @@
 /* `kith report`: how well services met their SLOs. */
-#include "admin/history_query.h"
+#include "client/admin/history_query.h"
 #include "cmd/kith/ask.h"
+#include "lib/os/file.h"
 #include "metrics/analysis/slo.h"
-#include "os/file.h"
 
 #include <string.h>
 

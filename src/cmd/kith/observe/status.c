@@ -1,10 +1,10 @@
 /* `kith status`, which checks the cluster, and `kith doctor`, which checks the host that it runs on. */
+#include "client/deploy/local_program.h"
+#include "client/diagnose/cluster_checks.h"
+#include "client/diagnose/host_checks.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/deploy/files.h"
 #include "cmd/kith/object.h"
-#include "deploy/local_program.h"
-#include "diagnose/cluster_checks.h"
-#include "diagnose/host_checks.h"
 
 #include <stdlib.h>
 #include <unistd.h>

@@ -121,7 +121,7 @@ refused("service_spec: functions; function_spec: name version about input output
         functions={"b.price": {"version": "99.0.0", "about": "of B", "input": {"type": "object"}, "output": {"type": "number"},
                                "pure": True, "idempotent": True}})
 
-# ---- what the peer fills in: a file cannot state it. test/unit/control/access/test_authorize.c forges it on the wire ----
+# ---- what the peer fills in: a file cannot state it. test/unit/core/control/access/test_authorize.c forges it on the wire ----
 
 refused("service_spec: `folder`", "folder", "plain", folder="b-shop")
 refused("service_spec: sealed; sealed_bundle: key nonce value", "sealed", "cold", sealed={"key": "b-password"})

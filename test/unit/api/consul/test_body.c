@@ -1,7 +1,7 @@
 #include "api/consul/body.h"
 #include "api/consul/consul_json.h"
 
-#include "wire/effect.h"
+#include "core/wire/effect.h"
 
 #include "test.h"
 

@@ -1,6 +1,6 @@
 #include "api/consul/consul.h"
 
-#include "../../http/stand.h"
+#include "../http/stand.h"
 #include "api/consul/shape.h"
 #include "test.h"
 

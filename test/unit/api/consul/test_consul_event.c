@@ -1,6 +1,6 @@
 #include "api/consul/consul_event.h"
 
-#include "../../http/stand.h"
+#include "../http/stand.h"
 #include "test.h"
 
 #include <stdio.h>

@@ -1,5 +1,5 @@
 #include "api/consul/filter.h"
-#include "base/buf.h"
+#include "lib/base/buf.h"
 
 #include "test.h"
 

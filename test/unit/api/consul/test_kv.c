@@ -1,8 +1,8 @@
 #include "api/consul/consul_keys.h"
 #include "api/consul/keys_body.h"
-#include "base/hlc.h"
+#include "lib/base/hlc.h"
 
-#include "../../http/stand.h"
+#include "../http/stand.h"
 #include "test.h"
 
 #include <string.h>

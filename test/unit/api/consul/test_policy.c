@@ -1,6 +1,6 @@
 #include "api/consul/policy.h"
 
-#include "auth/access_text.h"
+#include "core/auth/access_text.h"
 
 #include "test.h"
 

@@ -1,7 +1,7 @@
 #include "api/dns/answers.h"
 
 #include "ask.h"
-#include "base/mem.h"
+#include "lib/base/mem.h"
 #include "test.h"
 
 #include <arpa/inet.h>

@@ -2,7 +2,7 @@
 #include "api/dns/forward.h"
 
 #include "ask.h"
-#include "os/listen.h"
+#include "lib/os/listen.h"
 #include "test.h"
 
 #include <arpa/inet.h>

@@ -1,7 +1,7 @@
 #include "api/dns/query_name.h"
 
 #include "ask.h"
-#include "base/rng.h"
+#include "lib/base/rng.h"
 #include "test.h"
 
 #include <arpa/inet.h>

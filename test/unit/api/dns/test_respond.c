@@ -2,7 +2,7 @@
 #include "api/dns/respond.h"
 
 #include "ask.h"
-#include "store/lookup_file.h"
+#include "daemon/store/lookup_file.h"
 #include "test.h"
 
 #include <ftw.h>

@@ -1,6 +1,6 @@
 #include "api/ui/web.h"
 
-#include "../../http/stand.h"
+#include "../http/stand.h"
 #include "api/ui/files.h"
 #include "test.h"
 

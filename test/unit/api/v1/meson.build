@@ -6,5 +6,5 @@ unit_modules = [
     'native_routes',
     'pick',
 ]
-unit_sources = files('../../http/stand.c')
-unit_deps = [kith_api_consul_dep, kith_api_ui_dep, kith_http_dep, kith_wire_dep, jansson]
+unit_sources = files('../http/stand.c')
+unit_deps = [kith_api_consul_dep, kith_api_ui_dep, kith_api_http_dep, kith_wire_dep, jansson]

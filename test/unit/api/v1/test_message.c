@@ -1,6 +1,6 @@
 #include "api/v1/message.h"
 
-#include "wire/wire.h"
+#include "core/wire/wire.h"
 
 #include "test.h"
 

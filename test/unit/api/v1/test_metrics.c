@@ -1,11 +1,11 @@
 #include "api/v1/metrics.h"
 #include "api/v1/metrics_data.h"
 #include "api/v1/metrics_json.h"
-#include "base/latency_buckets.h"
+#include "lib/base/latency_buckets.h"
 
-#include "../../http/stand.h"
+#include "../http/stand.h"
+#include "core/wire/frame.h"
 #include "test.h"
-#include "wire/frame.h"
 
 #include <string.h>
 

@@ -1,6 +1,6 @@
 #include "api/v1/native.h"
 
-#include "../../http/stand.h"
+#include "../http/stand.h"
 #include "test.h"
 
 #include <string.h>

@@ -1,6 +1,6 @@
 #include "api/v1/pick.h"
 
-#include "../../http/stand.h"
+#include "../http/stand.h"
 #include "test.h"
 
 /* What can be chosen of the members "a", in zone eu, and "b", and of the endpoints of a service on both. */

@@ -1,8 +1,8 @@
 #include "test.h"
 
 #include "daemon/logs/log_retention.h"
-#include "runtime/outlog_reader.h"
 #include "stored_output.h"
+#include "workload/runtime/outlog_reader.h"
 
 #include <string.h>
 #include <unistd.h>

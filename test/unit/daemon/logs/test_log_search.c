@@ -1,7 +1,7 @@
 #include "test.h"
 
-#include "base/rng.h"
 #include "daemon/logs/log_search.h"
+#include "lib/base/rng.h"
 #include "stored_output.h"
 
 #include <string.h>

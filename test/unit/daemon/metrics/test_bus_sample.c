@@ -1,10 +1,10 @@
 #include "daemon/metrics/bus_sample.h"
 
-#include "control/catalog/bus_series.h"
+#include "core/control/services/bus_series.h"
+#include "core/wire/gen/history.h"
+#include "lib/os/file.h"
 #include "metrics/store/packed_value.h"
-#include "os/file.h"
 #include "test.h"
-#include "wire/gen/history.h"
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>

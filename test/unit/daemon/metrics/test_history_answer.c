@@ -1,8 +1,8 @@
 #include "daemon/metrics/history_answer.h"
 
-#include "base/mem.h"
+#include "core/wire/wire_metric.h"
+#include "lib/base/mem.h"
 #include "test.h"
-#include "wire/wire_metric.h"
 
 #define NOW_S 1800000000u /* a whole hour */
 

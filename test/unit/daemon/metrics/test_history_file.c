@@ -1,6 +1,6 @@
 #include "daemon/metrics/history_file.h"
 
-#include "base/buf.h"
+#include "lib/base/buf.h"
 #include "test.h"
 #include <fcntl.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 #include "daemon/metrics/needs.h"
 
-#include "base/mem.h"
+#include "lib/base/mem.h"
 #include "metrics/store/packed_value.h"
 #include "test.h"
 

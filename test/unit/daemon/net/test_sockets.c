@@ -3,7 +3,7 @@
 
 #include "daemon/net/sockets.h"
 #include "daemon/net/zap.h"
-#include "os/clock.h"
+#include "lib/os/clock.h"
 #include "rig.h"
 #include <arpa/inet.h>
 #include <errno.h>

@@ -1,13 +1,13 @@
 /* Real sockets on loopback: who gets through which socket, with which key, and what garbage costs. */
-#include "base/default_ports.h"
 #include "documented.h"
+#include "lib/base/default_ports.h"
 #include "test.h"
 
 #include "daemon/counts.h"
 #include "daemon/net/queue.h"
 #include "daemon/net/zap.h"
-#include "os/clock.h"
-#include "os/listen.h"
+#include "lib/os/clock.h"
+#include "lib/os/listen.h"
 #include "rig.h"
 #include <arpa/inet.h>
 #include <fcntl.h>

@@ -1,14 +1,14 @@
 /* Checks against real listeners and programs. */
 #include "test.h"
 
-#include "base/rng.h"
 #include "daemon/actor_message.h"
 #include "daemon/probe/checks.h"
 #include "daemon/supervise/launcher.h"
-#include "os/clock.h"
-#include "os/procfs.h"
+#include "lib/base/rng.h"
+#include "lib/os/clock.h"
+#include "lib/os/procfs.h"
 #include "rig.h"
-#include "runtime/rundir.h"
+#include "workload/runtime/rundir.h"
 #include <arpa/inet.h>
 #include <netinet/in.h>
 #include <pthread.h>

@@ -3,11 +3,11 @@
 
 #include "daemon/actor_message.h"
 #include "hosting.h"
-#include "os/clock.h"
-#include "os/procfs.h"
+#include "lib/os/clock.h"
+#include "lib/os/procfs.h"
 #include "rig.h"
-#include "runtime/outlog_reader.h"
-#include "runtime/rundir.h"
+#include "workload/runtime/outlog_reader.h"
+#include "workload/runtime/rundir.h"
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -2,7 +2,7 @@
 #include "test.h"
 
 #include "hosting.h"
-#include "os/procfs.h"
+#include "lib/os/procfs.h"
 #include "rig.h"
 #include <fcntl.h>
 #include <signal.h>

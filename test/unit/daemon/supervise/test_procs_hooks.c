@@ -3,7 +3,7 @@
 
 #include "hosting.h"
 #include "rig.h"
-#include "runtime/rundir.h"
+#include "workload/runtime/rundir.h"
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>

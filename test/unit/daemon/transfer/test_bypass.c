@@ -1,6 +1,6 @@
 #include "daemon/transfer/bypass.h"
 
-#include "os/clock.h"
+#include "lib/os/clock.h"
 #include "test.h"
 
 #include <string.h>

@@ -1,6 +1,6 @@
 #include "daemon/transfer/program.h"
 
-#include "os/clock.h"
+#include "lib/os/clock.h"
 #include "rig.h"
 #include "test.h"
 

@@ -1,11 +1,11 @@
 /* Byte streams between two peers' real sockets on loopback; the machine of the one that is called is played here. */
 #include "test.h"
 
-#include "base/default_ports.h"
+#include "core/wire/frame.h"
 #include "daemon/transfer/stream_set.h"
-#include "os/clock.h"
+#include "lib/base/default_ports.h"
+#include "lib/os/clock.h"
 #include "rig.h"
-#include "wire/frame.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>

@@ -1,8 +1,8 @@
 /* What it finds in labelled series is in `scripts/bench foresight`. */
 #include "metrics/forecast/anomaly.h"
 
-#include "base/mem.h"
-#include "base/rng.h"
+#include "lib/base/mem.h"
+#include "lib/base/rng.h"
 #include "test.h"
 
 #include <math.h>

@@ -1,6 +1,6 @@
 #include "metrics/forecast/capacity.h"
 
-#include "base/rng.h"
+#include "lib/base/rng.h"
 #include "metrics/store/packed_value.h"
 #include "test.h"
 

@@ -1,7 +1,7 @@
 /* Learning from made-up days; what it reaches on real ones is in `scripts/bench foresight`. */
 #include "metrics/forecast/minutes.h"
 
-#include "base/rng.h"
+#include "lib/base/rng.h"
 #include "test.h"
 
 #include <math.h>

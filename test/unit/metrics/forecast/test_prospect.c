@@ -1,7 +1,7 @@
 #include "metrics/forecast/prospect.h"
 
-#include "base/mem.h"
-#include "base/rng.h"
+#include "lib/base/mem.h"
+#include "lib/base/rng.h"
 #include "metrics/store/packed_value.h"
 #include "test.h"
 

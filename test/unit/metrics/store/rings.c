@@ -1,6 +1,6 @@
 #include "rings.h"
 
-#include "base/mem.h"
+#include "lib/base/mem.h"
 #include "metrics/store/window.h"
 #include "test.h"
 

@@ -4,8 +4,8 @@
  */
 #include "metrics/store/history.h"
 
-#include "base/mem.h"
-#include "base/rng.h"
+#include "lib/base/mem.h"
+#include "lib/base/rng.h"
 #include "metrics/store/packed_value.h"
 #include "metrics/store/window.h"
 #include "rings.h"

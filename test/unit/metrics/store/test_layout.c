@@ -1,6 +1,6 @@
 #include "metrics/store/layout.h"
 
-#include "base/mem.h"
+#include "lib/base/mem.h"
 #include "metrics/store/history.h"
 #include "rings.h"
 #include "test.h"

@@ -1,6 +1,6 @@
 #include "metrics/store/packed_value.h"
 
-#include "base/rng.h"
+#include "lib/base/rng.h"
 #include "test.h"
 
 static void small_numbers_are_kept_exactly(void **unused)

@@ -1,4 +1,4 @@
-#include "base/mem.h"
+#include "lib/base/mem.h"
 #include "sim/baseline/rival.h"
 #include "sim/baseline/swim.h"
 

@@ -1,0 +1,166 @@
+#include "addons/bus/nats/bus_holder.h"
+
+#include "addons/bus/nats/bus_link.h"
+#include "core/wire/gen/holder.h"
+#include "lib/jsonschema/json_exact.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define ECHO_US (2 * KITH_SEC)
+
+static struct get_bus_key request_of(const struct bus_holder *h, struct access_rule *last)
+{
+    *last = h->need;
+    last->on.name.data = h->name;
+    return (struct get_bus_key){.needs = last, .needs_n = last->may != ACCESS_RIGHT_DENY};
+}
+
+const struct bus *bus_holder_first_key(struct connection *conn, const struct bus_purpose *purpose,
+                                       int *ret_status)
+{
+    struct access_rule all = {ACCESS_RIGHT_RUN, authority_all(OBJECT_KIND_ANY)};
+    struct get_bus_key request = {.needs = &all, .needs_n = !purpose->limited};
+    struct bus_link b = {.conn = conn, .holder.is = true};
+
+    *ret_status = KITH_DONE;
+    /* A client that may not make its change requests it anyway, so that the audit log records what was refused. */
+    if (purpose->stream && !bus_may(&b, all.may, all.on))
+        *ret_status = bus_announce(&b, purpose->change, purpose->stream);
+    return *ret_status ? NULL
+                       : connection_request(conn, WIRE_GET_BUS_KEY, &request, WIRE_BUS, ret_status);
+}
+
+const struct bus *bus_holder_key(struct connection *conn, const struct bus_holder *h,
+                                 bool *ret_refused)
+{
+    struct access_rule last;
+    struct get_bus_key request = request_of(h, &last);
+    struct ask a = connection_try(conn, WIRE_GET_BUS_KEY, &request, ASK_TIMEOUT_MS);
+    const struct failed *f = a.result == KITH_CLIENT_OK && a.kind == WIRE_FAILED ? a.answer : NULL;
+
+    *ret_refused = f && f->code != FAIL_CODE_BUSY && f->code != FAIL_CODE_NOT_READY;
+    if (*ret_refused)
+        kith_failed(BYTES_FMT, BYTES_ARG(f->text));
+    return a.result == KITH_CLIENT_OK && a.kind == WIRE_BUS ? a.answer : NULL;
+}
+
+/* It says something to itself which only that edition of its rights allows. A connection that is lost is left to
+ * whoever uses it next. */
+static bool is_behind(struct bus_link *b, struct bytes edition)
+{
+    const char *chunks = nats_chunks(b->nats);
+    struct bytes subject = bytes_str(arena_printf(b->conn->mem, "%.*s" BYTES_FMT,
+                                                  (int)(strrchr(chunks, '.') + 1 - chunks), chunks,
+                                                  BYTES_ARG(edition)));
+    kith_time until_us = clock_now_us() + ECHO_US;
+    struct nats_frame f;
+    int r;
+
+    nats_say(b->nats, (struct nats_message){.subject = subject});
+    do
+        r = nats_next(b->nats, &f, until_us);
+    while (r == 0 && !bytes_equal(f.subject, subject));
+    return r == NATS_LOST && strstr(nats_why(b->nats), "Permissions Violation");
+}
+
+static bool was_needed(const struct bus_holder *h, enum access_right right, struct access_object on)
+{
+    return h->need.may >= right && h->need.on.kind == on.kind && h->need.on.prefix == on.prefix &&
+           bytes_equal(bytes_of(h->name, h->need.on.name.len), on.name);
+}
+
+static int need(struct bus_link *b, enum access_right right, struct access_object on)
+{
+    struct bus_holder *h = &b->holder;
+    struct get_bus_key request = {.needs = &(struct access_rule){right, on}, .needs_n = 1};
+    int status = KITH_DONE;
+
+    if (!h->is || was_needed(h, right, on))
+        return KITH_DONE;
+    for (;;) {
+        const struct bus *says =
+            connection_request(b->conn, WIRE_GET_BUS_KEY, &request, WIRE_BUS, &status);
+
+        if (!says)
+            return status;
+        if (!says->edition.len || bytes_equal_str(says->edition, h->edition) ||
+            !is_behind(b, says->edition)) {
+            snprintf(h->edition, sizeof(h->edition), BYTES_FMT, BYTES_ARG(says->edition));
+            break;
+        }
+        if (clock_now_us() >= b->until_us)
+            return kith_failed("the message bus did not load this token's permissions in time: "
+                               "see `kith why kith-nats`");
+        ask_pause();
+    }
+    h->need = *request.needs;
+    if (on.name.len)
+        memcpy(h->name, on.name.data, on.name.len);
+    return KITH_DONE;
+}
+
+/* Requests to JetStream that less than `run` on everything is enough for. */
+static const struct {
+    const char *begins;
+    enum access_right right;
+} requests[] = {
+    {"$JS.API.STREAM.NAMES", ACCESS_RIGHT_SEE},
+    {"$JS.API.STREAM.LIST", ACCESS_RIGHT_SEE},
+    {"$JS.API.STREAM.INFO.", ACCESS_RIGHT_SEE},
+    {"$JS.API.CONSUMER.INFO.", ACCESS_RIGHT_SEE},
+    {"$JS.API.STREAM.MSG.GET.", ACCESS_RIGHT_READ},
+    {"$JS.API.CONSUMER.MSG.NEXT.", ACCESS_RIGHT_READ},
+    {"$JS.ACK.", ACCESS_RIGHT_READ},
+};
+
+static struct bytes behind(struct bytes text, const char *begins)
+{
+    size_t len = bytes_starts(text, bytes_str(begins)) ? strlen(begins) : 0;
+
+    return bytes_of(text.data + len, text.len - len);
+}
+
+int bus_need_subject(struct bus_link *b, struct bytes subject)
+{
+    if (!bytes_starts(subject, bytes_str("$")))
+        return need(b, ACCESS_RIGHT_WRITE,
+                    authority_one(OBJECT_KIND_TOPIC, behind(subject, "later.")));
+    for (size_t i = 0; i < sizeof(requests) / sizeof(*requests); i++) {
+        struct bytes name = behind(subject, requests[i].begins);
+        const uint8_t *dot = name.len ? memchr(name.data, '.', name.len) : NULL;
+
+        if (name.len == subject.len)
+            continue;
+        name.len = dot ? (size_t)(dot - name.data) : name.len;
+        return need(b, requests[i].right,
+                    (struct access_object){OBJECT_KIND_STREAM, name, .prefix = !name.len});
+    }
+    return need(b, ACCESS_RIGHT_RUN, authority_all(OBJECT_KIND_ANY));
+}
+
+int bus_need_calls(struct bus_link *b, const json_t *request)
+{
+    const json_t *calls = json_object_get(request, "calls");
+    int status = KITH_DONE;
+
+    bus_renew(b);
+    for (size_t i = 0; status == KITH_DONE && i < json_array_size(calls); i++) {
+        const json_t *function = json_object_get(json_array_get(calls, i), "call");
+
+        if (json_is_string(function) && !json_exact_token(function).len)
+            status = bus_need_subject(b, bytes_str(json_string_value(function)));
+    }
+    return status;
+}
+
+bool bus_may(struct bus_link *b, enum access_right right, struct access_object on)
+{
+    if (!b->holder.is)
+        return true;
+    int status;
+    const struct may_told *says = connection_request(
+        b->conn, WIRE_ASK_MAY, &(struct ask_may){.need = {right, on}}, WIRE_MAY_TOLD, &status);
+
+    return says && says->allowed;
+}

@@ -1,0 +1,66 @@
+#include "addons/bus/nats/nats_inbox.h"
+
+#include "addons/bus/wire/nats_frame.h"
+
+#include <sodium.h>
+#include <stdio.h>
+#include <string.h>
+
+#define FUNCTION_MAX 128u
+#define SEAL_SIZE    (2 * crypto_shorthash_BYTES + 1)
+
+void nats_inbox_init(struct nats_inbox *in, struct bytes user)
+{
+    snprintf(in->name, sizeof(in->name), "_INBOX." BYTES_FMT ".%08x%08x",
+             (int)(user.len < 64 ? user.len : 64), (const char *)user.data, randombytes_random(),
+             randombytes_random());
+    snprintf(in->chunks, sizeof(in->chunks), "%s.chunks", in->name);
+    crypto_shorthash_keygen(in->key);
+}
+
+static void seal(char ret[SEAL_SIZE], const struct nats_inbox *in, uint64_t token,
+                 struct bytes function)
+{
+    uint8_t text[sizeof(token) + FUNCTION_MAX], hash[crypto_shorthash_BYTES];
+
+    memcpy(text, &token, sizeof(token));
+    memcpy(text + sizeof(token), function.data, function.len);
+    crypto_shorthash(hash, text, sizeof(token) + function.len, in->key);
+    sodium_bin2hex(ret, SEAL_SIZE, hash, sizeof(hash));
+}
+
+struct bytes nats_inbox_reply(struct nats_inbox *in, uint64_t token, struct bytes function)
+{
+    int len =
+        snprintf(in->reply, sizeof(in->reply), "%s.%llu", in->name, (unsigned long long)token);
+    char sealed[SEAL_SIZE];
+
+    if (function.len && function.len <= FUNCTION_MAX) { /* no service has a longer one */
+        seal(sealed, in, token, function);
+        snprintf(in->reply + len, sizeof(in->reply) - (size_t)len, ".%s." BYTES_FMT, sealed,
+                 BYTES_ARG(function));
+    }
+    return bytes_str(in->reply);
+}
+
+bool nats_inbox_token(const struct nats_inbox *in, struct bytes subject, uint64_t *ret)
+{
+    size_t from = strlen(in->name) + 1;
+    char sealed[SEAL_SIZE];
+
+    if (subject.len <= from || !bytes_starts(subject, bytes_str(in->name)))
+        return false;
+    const uint8_t *number = subject.data + from, *end = subject.data + subject.len;
+    const uint8_t *dot = memchr(number, '.', (size_t)(end - number));
+
+    if (!nats_number_read(ret, bytes_of(number, (size_t)((dot ? dot : end) - number))))
+        return false;
+    if (!dot)
+        return true;
+    size_t rest = (size_t)(end - dot - 1);
+
+    if (rest <= SEAL_SIZE || rest > SEAL_SIZE + FUNCTION_MAX)
+        return false;
+    seal(sealed, in, *ret, bytes_of(dot + 1 + SEAL_SIZE, rest - SEAL_SIZE));
+    return sodium_memcmp(sealed, dot + 1, SEAL_SIZE - 1) == 0;
+}

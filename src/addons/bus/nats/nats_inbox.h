@@ -1,0 +1,24 @@
+#ifndef KITH_BUS_NATS_INBOX_H
+#define KITH_BUS_NATS_INBOX_H
+/*
+ * The reply subjects of one connection: _INBOX.USER.RANDOM.TOKEN.
+ *
+ * A server lets a service reply to the requests that it received, but drops those permissions whenever it reloads its
+ * accounts. So the reply to a call goes to _INBOX.USER.RANDOM.TOKEN.SEAL.FUNCTION, where the function's workers may
+ * always publish (BUS_ANSWER). The seal, a keyed hash of token and function, keeps a worker from replying to other
+ * requests in that way.
+ */
+#include "lib/base/bytes.h"
+
+struct nats_inbox {
+    char name[96], chunks[128], reply[320];
+    uint8_t key[16];
+};
+
+void nats_inbox_init(struct nats_inbox *in, struct bytes user);
+/* `function`: empty for what is no call. Valid until the next one is asked for. */
+struct bytes nats_inbox_reply(struct nats_inbox *in, uint64_t token, struct bytes function);
+/* False: it is no subject that nats_inbox_reply() gave. */
+bool nats_inbox_token(const struct nats_inbox *in, struct bytes subject, uint64_t *ret);
+
+#endif

@@ -1,0 +1,345 @@
+/* Dead letters: what they need, and how people bring them back. bus_move.c moves them. */
+#include "addons/bus/queues/bus_streams.h"
+#include "addons/bus/queues/bus_sweep.h"
+#include "addons/bus/rules/daemon/bus_rule.h"
+#include "core/control/services/bus.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define DEADLINE_NS INT64_C(30000000000) /* after which comes again what was not acknowledged */
+/* A move that a full disk interrupts is done again after more than the two minutes for which ids are usually known. */
+#define DEAD_IDS_NS INT64_C(600000000000)
+#define AT_ONCE_US  (30 * KITH_SEC) /* work that fails sooner has not come to run */
+#define AT_ONCE_MAX 10
+
+/* ---- what it needs ---- */
+
+static int create(struct bus_link *b, const char *name, const char *subject, const char *retention)
+{
+    char what[160];
+    struct bus_refusal refusal;
+
+    snprintf(what, sizeof(what), "STREAM.INFO.%s", name);
+    json_t *there = bus_try(b, what, NULL, &refusal);
+
+    json_decref(there);
+    if (there)
+        return KITH_DONE;
+    json_t *config =
+        json_pack("{s:s, s:[s], s:s, s:s, s:i}", "name", name, "subjects", subject, "retention",
+                  retention, "storage", "file", "num_replicas", bus_replicas(b));
+
+    if (strcmp(name, BUS_DEAD) == 0)
+        json_object_set_new(config, "duplicate_window", json_integer(DEAD_IDS_NS));
+    return bus_do(b, "STREAM.CREATE", name, config);
+}
+
+/* Any number of messages may wait there for their time. */
+static int add_workers(struct bus_link *b, const char *stream)
+{
+    char what[160];
+
+    snprintf(what, sizeof(what), "%s." BUS_WORKERS, stream);
+    return bus_do(b, "CONSUMER.DURABLE.CREATE", what,
+                  json_pack("{s:s, s:{s:s, s:s, s:I, s:i}}", "stream_name", stream, "config",
+                            "durable_name", BUS_WORKERS, "ack_policy", "explicit", "ack_wait",
+                            (json_int_t)DEADLINE_NS, "max_ack_pending", -1));
+}
+
+int bus_dead_stream(struct bus_link *b)
+{
+    return create(b, BUS_DEAD, "dead.>", "limits");
+}
+
+static int create_all(struct bus_link *b)
+{
+    int status = bus_dead_stream(b);
+
+    if (status == KITH_DONE)
+        status = create(b, BUS_ADVISORIES, BUS_DEAD_ADVISORY ">", "workqueue");
+    if (status == KITH_DONE)
+        status = create(b, BUS_LATER, "later.>", "workqueue");
+    if (status == KITH_DONE)
+        status = add_workers(b, BUS_ADVISORIES);
+    return status ? status : add_workers(b, BUS_LATER);
+}
+
+#define TEXT(s)                                                                                    \
+    {                                                                                              \
+        (const uint8_t *)(s), sizeof(s) - 1                                                        \
+    }
+
+int bus_work_roaming(struct connection *conn, int (*work)(struct connection *conn, unsigned turn))
+{
+    for (unsigned turn = 0, at_once = 0;; turn++) {
+        kith_time began_us = clock_now_us();
+        int status = work(conn, turn);
+
+        at_once = clock_now_us() - began_us < AT_ONCE_US ? at_once + 1 : 0;
+        if (status == KITH_DONE || at_once == AT_ONCE_MAX)
+            return status;
+        ask_pause();
+    }
+}
+
+int bus_run_own(struct connection *conn, struct service_spec *spec, struct bytes *argv,
+                uint32_t argv_n)
+{
+    static const struct bytes wants[] = {TEXT("kith-nats")};
+    static const struct pair require[] = {{.key = TEXT("messages"), .value = TEXT("on")}};
+    static const struct file_spec files[] = {
+        {.path = TEXT("messages.nk"), .text = TEXT("${messages.key}"), .mode = 0600},
+        {.path = TEXT("messages-ca.pem"), .text = TEXT("${messages.authority}")},
+        {.path = TEXT("messages-servers"), .text = TEXT("${endpoint.kith-nats}")},
+        {.path = TEXT(BUS_RULE_CALLABLE), .text = TEXT("${messages.callable}")}};
+    static const uint32_t backoff_ms[] = {1000, 2000, 5000};
+    int status;
+
+    argv[0] = bytes_str("kith-bus"); /* each host finds it beside its own kith-run */
+    spec->count = 1;
+    spec->argv = argv;
+    spec->argv_n = argv_n;
+    spec->wants = wants;
+    spec->wants_n = 1;
+    spec->require = require;
+    spec->require_n = 1;
+    spec->files = files;
+    spec->files_n = bytes_equal_str(spec->name, BUS_RULE_HELPER) ? 4 : 3;
+    spec->bus.uses = true;
+    spec->restart =
+        (struct restart_policy){.backoff_ms = backoff_ms, .backoff_ms_n = 3, .per_ms = 600000};
+    if (!spec->stop.grace_ms)
+        spec->stop.grace_ms = 10000;
+    struct apply request = {.id = ask_fresh_id(), .specs = spec, .specs_n = 1};
+
+    return connection_request(conn, WIRE_APPLY, &request, WIRE_CHANGED, &status) ? KITH_DONE
+                                                                                 : status;
+}
+
+static int apply_service(struct connection *conn, const char *name, const char *group)
+{
+    static const struct pair env[] = {{.key = TEXT("KITH_MESSAGES"), .value = TEXT(".")}};
+    struct bytes argv[] = {{0}, bytes_str(group), TEXT("serve")};
+
+    struct service_spec spec = {.name = bytes_str(name), .env = env, .env_n = 1};
+
+    spec.stop.grace_ms = BUS_USUAL_MS + 10000; /* rules wait for the calls that are out */
+    return bus_run_own(conn, &spec, argv, 3);
+}
+
+bool bus_has_service(struct connection *conn, const char *name)
+{
+    struct ask a =
+        connection_try(conn, WIRE_GET_SERVICES, &(struct get_services){.service = bytes_str(name)},
+                       ASK_TIMEOUT_MS);
+
+    return a.result == KITH_CLIENT_OK && a.kind == WIRE_SERVICES;
+}
+
+int bus_helper_apply(struct connection *conn, const char *name, const char *group)
+{
+    return bus_has_service(conn, name) ? KITH_DONE : apply_service(conn, name, group);
+}
+
+int bus_dead_prepare(struct bus_link *b)
+{
+    int status = create_all(b);
+
+    return status ? status : bus_helper_apply(b->conn, BUS_HELPER, "queue");
+}
+
+/* Until a connection is lost. */
+static int move_and_sweep(struct bus_link *links, unsigned turn)
+{
+    struct nats *all[BUS_LINKS];
+    struct sweep sweep = {0};
+
+    for (size_t i = 0; i < BUS_LINKS; i++)
+        all[i] = links[i].nats;
+    while (bus_move(all, clock_now_us() + SWEEP_EVERY)) {
+        if (sweep.link.nats || bus_open_roaming(&sweep.link, links[0].conn, turn) == KITH_DONE)
+            sweep_queues(&sweep);
+    }
+    sweep_deinit(&sweep);
+    return kith_failed(
+        "a server of the message bus is down or does not respond: trying the next one");
+}
+
+static int serve(struct connection *conn, unsigned turn)
+{
+    struct bus_link links[BUS_LINKS] = {0};
+    int status = bus_open_roaming(&links[0], conn, turn);
+
+    if (status == KITH_DONE)
+        status = create_all(&links[0]);
+    for (size_t i = 1; status == KITH_DONE && i < BUS_LINKS; i++)
+        status = bus_open_roaming(&links[i], conn, links[0].turn);
+    if (status == KITH_DONE)
+        status = move_and_sweep(links, links[0].turn);
+    for (size_t i = 0; i < BUS_LINKS; i++)
+        bus_close(&links[i]);
+    return status;
+}
+
+int bus_serve(struct connection *conn)
+{
+    return bus_work_roaming(conn, serve);
+}
+
+/* ---- what people do with them ---- */
+
+uint64_t bus_dead_count_of(struct bus_link *b, const char *filter)
+{
+    struct bus_refusal refusal;
+    const char *subject;
+    const json_t *count;
+    uint64_t ret = 0;
+    json_t *info = bus_try(b, "STREAM.INFO." BUS_DEAD,
+                           json_pack("{s:s}", "subjects_filter", filter), &refusal);
+    json_t *subjects = json_object_get(json_object_get(info, "state"), "subjects");
+
+    json_object_foreach(subjects, subject, count) ret += (uint64_t)json_integer_value(count);
+    json_decref(info);
+    return ret;
+}
+
+uint64_t bus_dead_count(struct bus_link *b, const char *queue)
+{
+    char filter[320];
+
+    snprintf(filter, sizeof(filter), "dead.%s.>", queue);
+    return bus_dead_count_of(b, filter);
+}
+
+/* One that is gone already is refused, which is as good. */
+static void take_any(void *batch, size_t i, const struct nats_frame *f)
+{
+    (void)batch;
+    (void)i;
+    (void)f;
+}
+
+struct retry {
+    struct arena mem;
+    struct bus_letter letters[BUS_TOGETHER];
+    struct nats_message removals[BUS_TOGETHER];
+    uint64_t seq; /* from here on they have not been looked at */
+};
+
+/* The next dead letters, as they were: KITH_DONE and how many. */
+static int find_dead(struct bus_link *b, struct retry *t, const char *queue, size_t most,
+                     size_t *ret)
+{
+    char subject[160];
+    struct bus_stored m;
+    int r = 0;
+
+    snprintf(subject, sizeof(subject), "dead.%s.>", queue);
+    for (*ret = 0; *ret < most; ++*ret) {
+        struct buf headers = {0};
+
+        r = bus_stored_next(b, &m, BUS_DEAD, t->seq, subject, &t->mem);
+        if (r)
+            break;
+        struct bytes home = nats_frame_header(m.headers, "Dead-Subject");
+
+        if (!home.len)
+            return kith_failed("dead letter %llu has no original subject: it is kept",
+                               (unsigned long long)m.seq);
+        if (strcmp(queue, BUS_RULES) == 0 &&
+            bus_is_for_nobody(b, (struct nats_message){.subject = home}))
+            return kith_failed("dead letter %llu is for " BYTES_FMT
+                               ", which no stream accepts: it is kept. A rule's call cannot be "
+                               "retried from here, because nothing would receive its response",
+                               (unsigned long long)m.seq, BYTES_ARG(home));
+        bus_headers_copy(&headers, m.headers);
+        t->letters[*ret] = (struct bus_letter){
+            .subject = home,
+            .headers = arena_bytes(&t->mem, buf_bytes(&headers)),
+            .payload = m.payload,
+            .id = arena_printf(&t->mem, "retry/%llu", (unsigned long long)m.seq)};
+        t->removals[*ret] = (struct nats_message){
+            .subject = bytes_str("$JS.API.STREAM.MSG.DELETE." BUS_DEAD),
+            .payload = bytes_str(arena_printf(&t->mem, "{\"seq\":%llu,\"no_erase\":true}",
+                                              (unsigned long long)m.seq))};
+        t->seq = m.seq + 1;
+        buf_deinit(&headers);
+    }
+    return r == BUS_WRONG ? KITH_FAILED : KITH_DONE;
+}
+
+/* First they are in their queue again, then the dead lose them: those that were taken, also where others were not. */
+static int move_back(struct bus_link *b, struct retry *t, size_t n, uint64_t *done)
+{
+    int status = bus_store(b, t->letters, n);
+    size_t kept = 0;
+
+    for (size_t i = 0; i < n; i++) {
+        if (b->kept >> i & 1)
+            t->removals[kept++] = t->removals[i];
+    }
+    *done += kept;
+    bus_renew(b);
+    int r = kept && b->nats
+                ? nats_request_all(b->nats, t->removals, kept, take_any, NULL, b->until_us)
+                : 0;
+
+    return r ? bus_failed(b, r) : status;
+}
+
+static int retry_all(struct bus_link *b, struct retry *t, const char *queue, uint64_t *done)
+{
+    uint64_t left =
+        bus_dead_count(b, queue); /* those that die again meanwhile wait for the next time */
+    size_t n = 1;
+    int status = KITH_DONE;
+
+    while (status == KITH_DONE && left && n) {
+        bus_renew(b);
+        status = find_dead(b, t, queue, left < BUS_TOGETHER ? left : BUS_TOGETHER, &n);
+        if (status == KITH_DONE && n)
+            status = move_back(b, t, n, done);
+        left -= n;
+        arena_reset(&t->mem);
+    }
+    return status;
+}
+
+/* Of a name without dead letters: it may be mistyped. Those of rules go by a name that is no stream's. */
+static int check_known(struct bus_link *b, const char *name)
+{
+    char what[160];
+    struct bus_refusal refusal;
+
+    if (strcmp(name, BUS_RULES) == 0)
+        return KITH_DONE;
+    snprintf(what, sizeof(what), "STREAM.INFO.%s", name);
+    json_t *info = bus_try(b, what, NULL, &refusal);
+
+    json_decref(info);
+    if (info || !refusal.code)
+        return info ? KITH_DONE : KITH_FAILED;
+    if (refusal.code != 404)
+        return kith_failed("%s: %s", name, refusal.text);
+    return bus_growing_told(b, bytes_str(name))
+               ? KITH_FAILED
+               : kith_failed("there is no queue %s: `kith queue` lists them", name);
+}
+
+int bus_queue_retry(struct bus_link *b, const char *name, uint64_t *ret_count)
+{
+    static struct retry t; /* too large for the stack */
+    int status = bus_announce(b, BUS_CHANGE_KIND_QUEUE_RETRY, name);
+
+    *ret_count = 0;
+    if (status == KITH_DONE)
+        status = retry_all(b, &t, name, ret_count);
+    if (status && *ret_count)
+        kith_tell("%llu were requeued; the others are still dead letters",
+                  (unsigned long long)*ret_count);
+    if (status == KITH_DONE && !*ret_count)
+        status = check_known(b, name);
+    arena_deinit(&t.mem);
+    return status;
+}

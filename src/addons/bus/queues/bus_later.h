@@ -1,0 +1,27 @@
+#ifndef KITH_BUS_LATER_H
+#define KITH_BUS_LATER_H
+/*
+ * Delayed messages: a part of the service kith-bus, with its own connection. The caller sets `link`; all other fields
+ * may be zero.
+ */
+#include "addons/bus/nats/bus_link.h"
+
+#define LATER_PULL   64
+#define LATER_PLACES 256
+
+struct later {
+    struct nats *link;
+    struct later_place { /* of a message that was passed on, until that is acknowledged */
+        uint64_t token;
+        char ack[300];
+    } places[LATER_PLACES];
+    size_t n;
+    uint64_t rounds; /* makes tokens new */
+    struct bus_pull pull;
+};
+
+void later_ask(struct later *t); /* for more, if there is room */
+void later_take(struct later *t, const struct nats_frame *f);
+void later_forget(struct later *t); /* no answers come any more */
+
+#endif

@@ -1,0 +1,266 @@
+#include "addons/bus/queues/bus_send.h"
+
+#include "addons/bus/queues/bus_streams.h"
+#include "lib/base/subject.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define HEADERS    1024 /* bytes that are left for them and the id */
+#define NAME_BYTES 96   /* of a queue or stream, with @CLUSTER */
+#define READ_SIZE  65536
+
+static int check_size(const struct bus_link *b, size_t len)
+{
+    uint64_t most = nats_server(b->nats)->payload_max;
+
+    most -= most > HEADERS ? HEADERS : 0;
+    return len <= most ? KITH_DONE
+                       : kith_failed("a message of %zu bytes is too large: the limit is %llu", len,
+                                     (unsigned long long)most);
+}
+
+/* Where it goes, and with which headers. */
+struct address {
+    struct buf subject, headers, id;
+};
+
+static int store_one(struct bus_link *b, const struct address *to, struct bytes payload,
+                     const char *id)
+{
+    struct ulid drawn = ask_fresh_id();
+    struct ulid_text text = ulid_text(&drawn);
+    struct bus_letter letter = {.subject = buf_bytes(&to->subject),
+                                .headers = buf_bytes(&to->headers),
+                                .payload = payload,
+                                .id = id ? id : text.s};
+
+    bus_renew(b);
+    return check_size(b, payload.len) ? KITH_FAILED : bus_store(b, &letter, 1);
+}
+
+static int send_stdin(struct bus_link *b, const struct address *to, const char *id)
+{
+    uint64_t most = nats_server(b->nats)->payload_max;
+    struct buf text = {0};
+    size_t got;
+
+    do {
+        buf_reserve(&text, READ_SIZE);
+        got = fread(text.data + text.len, 1, READ_SIZE, stdin);
+        text.len += got;
+    } while (got && text.len <= most);
+    int status = ferror(stdin) ? kith_failed("cannot read the message: %s", strerror(errno))
+                               : store_one(b, to, buf_bytes(&text), id);
+
+    buf_deinit(&text);
+    return status;
+}
+
+/* As editors save text: without the byte-order mark before the first line, and the CR before a line's end. */
+static struct bytes plain_line(struct bytes line, bool first)
+{
+    struct bytes mark = bytes_str("\xEF\xBB\xBF");
+
+    if (first && bytes_starts(line, mark))
+        line = bytes_of(line.data + mark.len, line.len - mark.len);
+    line.len -= line.len && line.data[line.len - 1] == '\r';
+    return line;
+}
+
+/* *kept: how many lines before these were. */
+static int store_some(struct bus_link *b, const struct bus_letter *letters, size_t n,
+                      uint64_t *kept)
+{
+    bus_renew(b);
+    int status = bus_store(b, letters, n);
+
+    *kept += b->stored;
+    return status;
+}
+
+/* Takes the whole lines out of the text, many at once; at its end also what does not end with a newline. */
+static int store_lines(struct bus_link *b, const struct address *to, struct buf *text, bool ended,
+                       uint64_t *kept)
+{
+    struct bus_letter letters[BUS_TOGETHER];
+    struct ulid_text ids[BUS_TOGETHER];
+    size_t at = 0, n = 0;
+    int status = KITH_DONE;
+
+    while (status == KITH_DONE && at < text->len) {
+        const uint8_t *end = memchr(text->data + at, '\n', text->len - at);
+        size_t len = end ? (size_t)(end - text->data) - at : text->len - at;
+        struct ulid drawn = ask_fresh_id();
+
+        status = check_size(b, len);
+        if (status || (!end && !ended))
+            break;
+        ids[n] = ulid_text(&drawn);
+        letters[n] =
+            (struct bus_letter){.subject = buf_bytes(&to->subject),
+                                .headers = buf_bytes(&to->headers),
+                                .payload = plain_line(bytes_of(text->data + at, len), !*kept && !n),
+                                .id = ids[n].s};
+        at += len + (end != NULL);
+        if (++n == BUS_TOGETHER) {
+            status = store_some(b, letters, n, kept);
+            n = 0;
+        }
+    }
+    if (status == KITH_DONE && n)
+        status = store_some(b, letters, n, kept);
+    memmove(text->data, text->data + at, text->len - at);
+    text->len -= at;
+    return status;
+}
+
+/* Lines as they come: what one read brings is sent before the next, which may wait. */
+static int send_lines(struct bus_link *b, const struct address *to)
+{
+    struct buf text = {0};
+    int status = KITH_DONE;
+    uint64_t kept = 0;
+    ssize_t got = 1;
+
+    while (status == KITH_DONE && got) {
+        buf_reserve(&text, READ_SIZE);
+        got = read(STDIN_FILENO, text.data + text.len, READ_SIZE);
+        if (got < 0 && errno != EINTR)
+            status = kith_failed("cannot read standard input: %s", strerror(errno));
+        text.len += got > 0 ? (size_t)got : 0;
+        if (status == KITH_DONE && got >= 0)
+            status = store_lines(b, to, &text, /* ended= */ got == 0, &kept);
+    }
+    if (status)
+        kith_tell("the first %" PRIu64
+                  " lines were accepted; up to %d of those after them may have been, too",
+                  kept, BUS_TOGETHER - 1);
+    buf_deinit(&text);
+    return status;
+}
+
+/* Copies are filled by their home alone. */
+static int check_not_copy(struct bus_link *b, const char *to)
+{
+    struct bytes name = bytes_of(to, strcspn(to, "."));
+    bool abroad = memchr(name.data, '@', name.len) != NULL;
+    struct bus_refusal refusal;
+    char what[160];
+
+    if (!abroad || !subject_is_stream(name) || name.len > NAME_BYTES ||
+        !bus_may(b, ACCESS_RIGHT_SEE, authority_one(OBJECT_KIND_STREAM, name)))
+        return KITH_DONE;
+    snprintf(what, sizeof(what), "STREAM.INFO." BYTES_FMT, BYTES_ARG(name));
+    json_t *info = bus_try(b, what, NULL, &refusal);
+    bool copy = info && (!bus_is_queue(info) || strstr(strchr(what, '@'), BUS_STANDBY));
+
+    json_decref(info);
+    if (copy)
+        return kith_failed(BYTES_FMT " is a copy: send to its original, in the other cluster",
+                           BYTES_ARG(name));
+    return info || refusal.code ? KITH_DONE : KITH_FAILED;
+}
+
+/* A queue or stream by its name takes what is sent to its first subject; everything else is a subject. */
+static int find_subject(struct bus_link *b, const char *to, const char *priority, struct buf *ret)
+{
+    struct bus_refusal refusal;
+    char what[160];
+
+    buf_str(ret, to);
+    if (!subject_is_stream(bytes_str(to)) || strlen(to) > NAME_BYTES)
+        return KITH_DONE;
+    if (!priority &&
+        !bus_may(b, ACCESS_RIGHT_SEE, authority_one(OBJECT_KIND_STREAM, bytes_str(to))))
+        return KITH_DONE;
+    snprintf(what, sizeof(what), "STREAM.INFO.%s", to);
+    json_t *info = bus_try(b, what, NULL, &refusal);
+    const char *first = json_string_value(
+        json_array_get(json_object_get(json_object_get(info, "config"), "subjects"), 0));
+    int status = info || refusal.code == 404 ? KITH_DONE
+                 : refusal.code              ? kith_failed("%s: %s", to, refusal.text)
+                                             : KITH_FAILED;
+
+    bool ranked = bus_has_priorities(info);
+
+    if (first && bytes_starts(bytes_str(first), bytes_str(BUS_PARKED "."))) {
+        status =
+            bus_growing_told(b, bytes_str(to))
+                ? KITH_FAILED
+                : kith_failed(
+                      "%s accepts no messages while the message bus grows: try again in a moment",
+                      to);
+    } else if (first && strncmp(first, BUS_CLOSED, strlen(BUS_CLOSED)) == 0) {
+        status = kith_failed(
+            strchr(to, '@')
+                ? "%s is closed: it is no longer exported, or a residency rule blocks it"
+                : "%s is closed: its realm has moved to another cluster, see `kith standby`",
+            to);
+    } else if (first && priority) {
+        status = ranked
+                     ? KITH_DONE
+                     : kith_failed(
+                           "%s has no priorities: only a new queue can have them, with `kith queue "
+                           "new NAME --priorities`",
+                           to);
+        buf_printf(ret, ".%s", priority);
+    } else if (first && strpbrk(first, "*>")) {
+        status = kith_failed("%s accepts %s: name one of these subjects", to, first);
+    } else if (first) {
+        buf_reset(ret);
+        buf_str(ret, first);
+    }
+    json_decref(info);
+    return status;
+}
+
+/* What is to come later waits elsewhere. Whether somebody takes it then is seen now, too. */
+static int delay(struct bus_link *b, struct address *to, int64_t delay_ms)
+{
+    struct buf subject = {0};
+
+    if (bus_growing_told(b, buf_bytes(&to->subject))) /* the stream of delays would be made anew */
+        return KITH_FAILED;
+    bool nobody = bus_is_for_nobody(b, (struct nats_message){.subject = buf_bytes(&to->subject)});
+    int status = nobody ? bus_for_nobody(b, buf_bytes(&to->subject)) : KITH_DONE;
+
+    if (!nobody && bus_may(b, ACCESS_RIGHT_RUN, authority_all(OBJECT_KIND_ANY)))
+        status = bus_dead_prepare(b);
+    buf_printf(&subject, "later." BYTES_FMT, BYTES_ARG(buf_bytes(&to->subject)));
+    buf_deinit(&to->subject);
+    to->subject = subject;
+    buf_printf(&to->headers, "Later-After: %lldms\r\n", (long long)delay_ms);
+    return status;
+}
+
+int bus_send(struct bus_link *b, const struct bus_sending *s)
+{
+    const char *id = s->id;
+    struct address to = {0};
+    int status = check_not_copy(b, s->to);
+
+    if (status == KITH_DONE)
+        status = find_subject(b, s->to, s->priority, &to.subject);
+    if (status == KITH_DONE && s->delayed)
+        status = delay(b, &to, s->delay_ms);
+    if (id && s->delayed) { /* those for all queues wait in one stream */
+        buf_printf(&to.id, BYTES_FMT " %s", BYTES_ARG(buf_bytes(&to.subject)), id);
+        id = buf_cstr(&to.id);
+    }
+    bus_trace_write(&to.headers, ask_trace());
+    if (status == KITH_DONE && s->lines)
+        status = send_lines(b, &to);
+    else if (status == KITH_DONE && !s->text)
+        status = send_stdin(b, &to, id);
+    else if (status == KITH_DONE)
+        status = store_one(b, &to, bytes_str(s->text), id);
+    buf_deinit(&to.subject);
+    buf_deinit(&to.headers);
+    buf_deinit(&to.id);
+    return status;
+}

@@ -1,0 +1,253 @@
+#include "addons/bus/queues/bus_streams.h"
+
+#include "addons/bus/server/bus_growing.h"
+#include "lib/base/subject.h"
+
+#include <string.h>
+
+#define NAME_MAX_BYTES   64
+#define ABROAD_MAX_BYTES 96 /* of NAME@CLUSTER */
+#define NS_OF_MS         INT64_C(1000000)
+
+static json_int_t number_in(const json_t *object, const char *name)
+{
+    return json_integer_value(json_object_get(object, name));
+}
+
+/* A copy, so that the whole can be let go of. */
+static json_t *taken(const json_t *object, const char *name)
+{
+    return json_incref(json_object_get(object, name));
+}
+
+/* ---- priorities ---- */
+
+/* The consumers of a queue with priorities, the highest first; others have the one without an end. */
+static const struct {
+    const char *priority, *end;
+} ranks[BUS_RANKS] = {{"high", "-high"}, {"normal", ""}, {"low", "-low"}};
+
+const char *bus_rank_end(size_t rank)
+{
+    return ranks[rank].end;
+}
+
+const char *bus_rank_priority(size_t rank)
+{
+    return ranks[rank].priority;
+}
+
+bool bus_priority_known(const char *text)
+{
+    for (size_t i = 0; i < BUS_RANKS; i++) {
+        if (strcmp(ranks[i].priority, text) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* What has none goes to the first subject. */
+json_t *bus_ranked_subjects(const char *name)
+{
+    return json_pack("[o, o, o]", json_sprintf("%s.normal", name), json_sprintf("%s.high", name),
+                     json_sprintf("%s.low", name));
+}
+
+bool bus_has_priorities(const json_t *info)
+{
+    const json_t *config = json_object_get(info, "config");
+    const char *name = json_string_value(json_object_get(config, "name"));
+    json_t *wanted = name ? bus_ranked_subjects(name) : NULL;
+    bool ret = wanted && json_equal(wanted, json_object_get(config, "subjects"));
+
+    json_decref(wanted);
+    return ret;
+}
+
+int bus_check_name(const char *name)
+{
+    return subject_is_stream(bytes_str(name)) && strcspn(name, "@") <= NAME_MAX_BYTES &&
+                   strlen(name) <= ABROAD_MAX_BYTES
+               ? KITH_DONE
+               : kith_misused(
+                     "%s is not a valid name: use one word of at most %d bytes, without dots", name,
+                     NAME_MAX_BYTES);
+}
+
+/* ---- one ---- */
+
+/* 0 stands for no limit, as -1 does with the servers. */
+static json_t *limit(const json_t *config, const char *name, json_int_t unit)
+{
+    json_int_t value = number_in(config, name);
+
+    return value > 0 ? json_integer(value / unit) : json_null();
+}
+
+/* What queues and streams have in common. */
+static json_t *describe(const json_t *info)
+{
+    const json_t *config = json_object_get(info, "config"), *state = json_object_get(info, "state");
+    const json_t *cluster = json_object_get(info, "cluster");
+
+    return json_pack("{s:o, s:o, s:I, s:I, s:o, s:o, s:o, s:I, s:o*}", "name",
+                     taken(config, "name"), "subjects", taken(config, "subjects"), "messages",
+                     number_in(state, "messages"), "bytes", number_in(state, "bytes"), "limit",
+                     limit(config, "max_msgs", 1), "size", limit(config, "max_bytes", 1), "age_ms",
+                     limit(config, "max_age", NS_OF_MS), "servers",
+                     number_in(config, "num_replicas"), "leader", taken(cluster, "leader"));
+}
+
+static json_t *in_ms(const json_t *waits)
+{
+    json_t *ret = json_array();
+    const json_t *wait;
+    size_t i;
+
+    json_array_foreach(waits, i, wait)
+        json_array_append_new(ret, json_integer(json_integer_value(wait) / NS_OF_MS));
+    return ret;
+}
+
+static void count_more(json_t *queue, const char *name, json_int_t more)
+{
+    json_object_set_new(queue, name, json_integer(number_in(queue, name) + more));
+}
+
+/* Adds what a consumer says: messages are waiting or taken. */
+static int describe_workers(struct bus_link *b, json_t *queue, const char *name, size_t rank)
+{
+    char what[160];
+    struct bus_refusal refusal;
+
+    snprintf(what, sizeof(what), "CONSUMER.INFO.%s." BUS_WORKERS "%s", name, ranks[rank].end);
+    json_t *info = bus_try(b, what, NULL, &refusal);
+    const json_t *config = json_object_get(info, "config");
+
+    if (!info && refusal.code != 404) /* 404: a queue that somebody else has made in his way */
+        return refusal.code ? kith_failed("%s: %s", name, refusal.text) : KITH_FAILED;
+    count_more(queue, "waiting", number_in(info, "num_pending"));
+    count_more(queue, "taken", number_in(info, "num_ack_pending"));
+    json_object_set_new(queue, "deadline_ms",
+                        json_integer(number_in(config, "ack_wait") / NS_OF_MS));
+    json_object_set_new(queue, "tries", json_integer(number_in(config, "max_deliver")));
+    json_object_set_new(queue, "backoff_ms", in_ms(json_object_get(config, "backoff")));
+    json_decref(info);
+    return KITH_DONE;
+}
+
+static int describe_queue(struct bus_link *b, json_t *queue, const json_t *info, const char *name)
+{
+    bool ranked = bus_has_priorities(info);
+    int status = KITH_DONE;
+
+    for (size_t i = 0; status == KITH_DONE && i < BUS_RANKS; i++) {
+        if (ranked || !*ranks[i].end)
+            status = describe_workers(b, queue, name, i);
+    }
+    if (!number_in(json_object_get(info, "state"), "consumer_count")) /* for another cluster */
+        json_object_set_new(queue, "waiting", taken(queue, "messages"));
+    if (status == KITH_DONE &&
+        bus_may(b, ACCESS_RIGHT_SEE, authority_one(OBJECT_KIND_STREAM, bytes_str(BUS_DEAD))))
+        json_object_set_new(queue, "dead", json_integer((json_int_t)bus_dead_count(b, name)));
+    return status;
+}
+
+int bus_stream_describe(struct bus_link *b, const char *name, bool queue, json_t **ret)
+{
+    char what[160];
+
+    snprintf(what, sizeof(what), "STREAM.INFO.%s", name);
+    struct bus_refusal refusal;
+    json_t *info = bus_try(b, what, NULL, &refusal);
+
+    if (!info && refusal.code == 404 && bus_growing_told(b, bytes_str(name)))
+        return KITH_FAILED;
+    if (!info && refusal.code)
+        return refusal.code == 404
+                   ? kith_failed("there is no %s %s", queue ? "queue" : "stream", name)
+                   : kith_failed("%s: %s", name, refusal.text);
+    if (!info)
+        return KITH_FAILED;
+    int status = KITH_DONE;
+    json_t *one = describe(info);
+
+    if (queue && !bus_is_queue(info))
+        status = kith_failed("%s is a stream, not a queue: `kith stream %s`", name, name);
+    else if (bus_is_queue(info))
+        status = describe_queue(b, one, info, name);
+    json_decref(info);
+    if (status == KITH_DONE)
+        *ret = one;
+    else
+        json_decref(one);
+    return status;
+}
+
+/* ---- all ---- */
+
+static int add_rows(struct bus_link *b, json_t *rows, const json_t *streams, bool queues)
+{
+    const json_t *info;
+    size_t i;
+    int status = KITH_DONE;
+
+    json_array_foreach(streams, i, info)
+    {
+        json_t *row = describe(info);
+        const char *name = json_string_value(json_object_get(row, "name"));
+
+        if (!name || bus_is_queue(info) != queues ||
+            (bus_is_own(name) && strcmp(name, BUS_DEAD) != 0)) {
+            json_decref(row);
+            continue;
+        }
+        if (queues && status == KITH_DONE)
+            status = describe_queue(b, row, info, name);
+        json_array_append_new(rows, row);
+    }
+    return status;
+}
+
+int bus_streams_describe(struct bus_link *b, bool queues, json_t **ret)
+{
+    json_t *rows = json_array(), *streams = bus_list_streams(b);
+    int status = streams ? add_rows(b, rows, streams, queues) : KITH_FAILED;
+
+    json_decref(streams);
+    bus_growing_warn(bus_growth(b));
+    if (status == KITH_DONE)
+        *ret = rows;
+    else
+        json_decref(rows);
+    return status;
+}
+
+/* ---- remove ---- */
+
+int bus_stream_remove(struct bus_link *b, const char *name, bool queue)
+{
+    const char *kind = queue ? "queue" : "stream", *other = queue ? "stream" : "queue";
+    struct bus_refusal refusal = {0};
+    char what[160];
+    int status = KITH_DONE;
+
+    snprintf(what, sizeof(what), "STREAM.INFO.%s", name);
+    json_t *info = bus_try(b, what, NULL, &refusal);
+
+    if (info && bus_is_queue(info) != queue)
+        status = kith_failed("%s is a %s: `kith %s rm %s`", name, other, other, name);
+    else if (info)
+        status =
+            bus_announce(b, queue ? BUS_CHANGE_KIND_QUEUE_RM : BUS_CHANGE_KIND_STREAM_RM, name);
+    json_decref(info);
+    snprintf(what, sizeof(what), "STREAM.DELETE.%s", name);
+    json_t *gone = info && status == KITH_DONE ? bus_try(b, what, NULL, &refusal) : NULL;
+
+    json_decref(gone);
+    if (gone || status)
+        return status;
+    return refusal.code == 404 ? kith_failed("there is no %s %s", kind, name)
+           : refusal.code      ? kith_failed("%s: %s", name, refusal.text)
+                               : KITH_FAILED;
+}

@@ -1,0 +1,33 @@
+#ifndef KITH_BUS_QUEUES_BUS_STREAMS_H
+#define KITH_BUS_QUEUES_BUS_STREAMS_H
+/*
+ * Describes and removes the queues and streams of the message bus, and names the priorities of a queue.
+ *
+ * Functions that return an int return an exit status, and have reported any error on stderr.
+ */
+#include "addons/bus/nats/bus_link.h"
+
+/* KITH_USAGE unless it is a valid name for a stream or queue. */
+int bus_check_name(const char *name);
+
+/* On success *ret is a new object, or a new array of such objects, with the fields that `kith queue -o json` prints.
+ * The list omits the streams that Kith itself uses, except that of dead letters. */
+int bus_stream_describe(struct bus_link *b, const char *name, bool queue, json_t **ret);
+int bus_streams_describe(struct bus_link *b, bool queues, json_t **ret);
+
+/* Fails if `queue` does not match its kind. */
+int bus_stream_remove(struct bus_link *b, const char *name, bool queue);
+
+/* Returns the dead letters of a queue to it. *ret_count is their number, also after a failure. */
+int bus_queue_retry(struct bus_link *b, const char *name, uint64_t *ret_count);
+
+/* A queue with priorities has a consumer for each, named BUS_WORKERS followed by bus_rank_end(). Rank 0 is the
+ * highest. */
+#define BUS_RANKS 3
+const char *bus_rank_end(size_t rank);
+const char *bus_rank_priority(size_t rank);
+json_t *bus_ranked_subjects(const char *queue);
+bool bus_priority_known(const char *text);
+bool bus_has_priorities(const json_t *info); /* `info` is JetStream's description of a stream */
+
+#endif

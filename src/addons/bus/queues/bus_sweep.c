@@ -1,0 +1,221 @@
+#include "addons/bus/queues/bus_sweep.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+/* Dead letters that are being moved look the same for a moment: a queue has to begin with one message for so many
+ * sweeps. */
+#define SWEEPS 2
+/* What stays after that has another reason, such as a subject that no worker takes: it is tried again seldom. */
+#define SWEEPS_AGAIN 60
+/* Nothing is moved meanwhile, and a queue without a leader does not answer. */
+#define SWEEP_US (3 * KITH_SEC)
+#define TELL_US  (15 * KITH_SEC) /* for the advisories of a consumer */
+
+static json_t *ask_about(struct bus_link *b, const char *what, const char *name)
+{
+    char subject[160];
+    struct bus_refusal refusal;
+
+    snprintf(subject, sizeof(subject), "%s.%s", what, name);
+    return bus_try(b, subject, NULL, &refusal);
+}
+
+static json_int_t state_of(const json_t *stream, const char *name)
+{
+    return json_integer_value(json_object_get(json_object_get(stream, "state"), name));
+}
+
+/* How many of its messages no consumer knows of, at least: the queue was read before and after its consumers, and what
+ * came in between does not count. */
+static json_int_t count_forgotten(const json_t *before, const json_t *consumers,
+                                  const json_t *after)
+{
+    json_int_t ret =
+        state_of(after, "messages") - (state_of(after, "last_seq") - state_of(before, "last_seq"));
+    const json_t *consumer;
+    size_t i;
+
+    json_array_foreach(consumers, i, consumer)
+    {
+        ret -= json_integer_value(json_object_get(consumer, "num_pending")) +
+               json_integer_value(json_object_get(consumer, "num_ack_pending"));
+    }
+    return json_array_size(consumers) ? ret : 0;
+}
+
+static void change_leaders(struct bus_link *b, const char *queue, const json_t *consumers)
+{
+    const json_t *consumer;
+    size_t i;
+
+    json_array_foreach(consumers, i, consumer)
+    {
+        const char *name = json_string_value(json_object_get(consumer, "name"));
+        json_t *both = json_sprintf("%s.%s", queue, name ? name : "");
+
+        json_decref(ask_about(b, "CONSUMER.LEADER.STEPDOWN", json_string_value(both)));
+        json_decref(both);
+    }
+}
+
+/* Up to where each consumer has no message out, or waiting: by its name. */
+static json_t *floors_of(const json_t *consumers)
+{
+    json_t *ret = json_object();
+    const json_t *consumer;
+    size_t i;
+
+    json_array_foreach(consumers, i, consumer)
+    {
+        bool any_out = json_integer_value(json_object_get(consumer, "num_ack_pending")) > 0;
+        const json_t *floor = json_object_get(consumer, any_out ? "ack_floor" : "delivered");
+
+        json_object_set(ret, json_string_value(json_object_get(consumer, "name")),
+                        json_object_get(floor, "stream_seq"));
+    }
+    return ret;
+}
+
+/* What a server would have said of it. */
+static struct bus_letter advisory_of(const char *queue, const char *consumer, json_int_t tries,
+                                     const struct bus_stored *m, struct arena *mem)
+{
+    json_t *says = json_pack("{s:s, s:s, s:I, s:I}", "stream", queue, "consumer", consumer,
+                             "stream_seq", (json_int_t)m->seq, "deliveries", tries);
+    char *text = json_dumps(says, JSON_COMPACT);
+    struct bus_letter ret = {
+        .subject = bytes_str(arena_printf(mem, BUS_DEAD_ADVISORY "%s.%s", queue, consumer)),
+        .payload = arena_bytes(mem, bytes_str(text ? text : "")),
+        .id = arena_printf(mem, "%s/%llu/" BYTES_FMT, queue, (unsigned long long)m->seq,
+                           BYTES_ARG(m->time))};
+
+    free(text);
+    json_decref(says);
+    return ret;
+}
+
+/* Of its messages up to `floor`, as many as there is time for; together, since each waits for the disk. */
+static void tell_of_dead(struct bus_link *b, const char *queue, const json_t *consumer,
+                         uint64_t floor)
+{
+    const json_t *config = json_object_get(consumer, "config");
+    const char *name = json_string_value(json_object_get(consumer, "name"));
+    const char *filter = json_string_value(json_object_get(config, "filter_subject"));
+    json_int_t tries = json_integer_value(json_object_get(config, "max_deliver"));
+    bool more = tries > 0 && !json_object_get(config, "filter_subjects");
+    struct arena mem = {0};
+    struct bus_stored m = {0};
+
+    b->until_us = clock_now_us() + TELL_US;
+    while (more && clock_now_us() < b->until_us - SWEEP_US) {
+        struct bus_letter advisories[BUS_TOGETHER];
+        size_t n = 0;
+
+        while (more && n < BUS_TOGETHER) {
+            more = bus_stored_next(b, &m, queue, m.seq + 1, filter && *filter ? filter : ">",
+                                   &mem) == 0 &&
+                   m.seq <= floor;
+            if (more)
+                advisories[n++] = advisory_of(queue, name, tries, &m, &mem);
+        }
+        if (n && bus_store(b, advisories, n))
+            more = false;
+        arena_reset(&mem);
+    }
+    arena_deinit(&mem);
+}
+
+/* `floors`: as they were before the consumers got other leaders. */
+static void tell_of_all(struct bus_link *b, const char *queue, const json_t *consumers,
+                        const json_t *floors)
+{
+    const json_t *consumer;
+    size_t i;
+
+    json_array_foreach(consumers, i, consumer)
+    {
+        const json_t *floor =
+            json_object_get(floors, json_string_value(json_object_get(consumer, "name")));
+
+        if (floor)
+            tell_of_dead(b, queue, consumer, (uint64_t)json_integer_value(floor));
+    }
+}
+
+static bool is_below_any(json_int_t seq, json_t *floors)
+{
+    const char *name;
+    const json_t *floor;
+
+    json_object_foreach(floors, name, floor)
+    {
+        if (seq <= json_integer_value(floor))
+            return true;
+    }
+    return false;
+}
+
+/* It has forgotten messages. What is done depends on for how many sweeps it has begun with the same one. A dead one
+ * holds its consumer's floor back until no message is out: once the floor has passed it, the count begins again. */
+static void suspect(struct sweep *s, json_t *suspects, const char *queue, json_int_t first,
+                    const json_t *consumers)
+{
+    json_int_t former = 0, sweeps = 0;
+    json_t *floors = NULL, *now = floors_of(consumers);
+
+    json_unpack(json_object_get(s->suspects, queue), "[IIo]", &former, &sweeps, &floors);
+    if (former != first || (is_below_any(first, now) && !is_below_any(first, floors)))
+        sweeps = 0;
+    json_object_set_new(suspects, queue, json_pack("[IIo]", first, ++sweeps, now));
+    if (sweeps % SWEEPS_AGAIN == SWEEPS) {
+        kith_tell("some messages of %s are neither pending nor in flight: checking them again",
+                  queue);
+        if (nats_server(s->link.nats)->clustered)
+            change_leaders(&s->link, queue, consumers);
+    } else if (sweeps % SWEEPS_AGAIN == SWEEPS + 1 &&
+               nats_copies_agree(nats_server(s->link.nats))) {
+        tell_of_all(&s->link, queue, consumers, floors);
+    }
+}
+
+static void sweep_queue(struct sweep *s, json_t *suspects, const char *queue, const json_t *before)
+{
+    json_t *list = ask_about(&s->link, "CONSUMER.LIST", queue);
+    json_t *after = list ? ask_about(&s->link, "STREAM.INFO", queue) : NULL;
+    const json_t *consumers = json_object_get(list, "consumers");
+
+    if (after && count_forgotten(before, consumers, after) > 0)
+        suspect(s, suspects, queue, state_of(after, "first_seq"), consumers);
+    json_decref(after);
+    json_decref(list);
+}
+
+void sweep_queues(struct sweep *s)
+{
+    json_t *suspects = json_object();
+    const json_t *stream;
+    size_t i;
+
+    s->link.until_us = clock_now_us() + SWEEP_US;
+    json_t *all = bus_list_streams(&s->link);
+
+    json_array_foreach(all, i, stream)
+    {
+        const char *name =
+            json_string_value(json_object_get(json_object_get(stream, "config"), "name"));
+
+        if (s->link.nats && clock_now_us() < s->link.until_us && name && bus_is_queue(stream) &&
+            state_of(stream, "messages"))
+            sweep_queue(s, suspects, name, stream);
+    }
+    json_decref(all);
+    json_decref(s->suspects);
+    s->suspects = suspects;
+}
+
+void sweep_deinit(struct sweep *s)
+{
+    json_decref(s->suspects);
+    bus_close(&s->link);
+}

@@ -1,0 +1,28 @@
+#ifndef KITH_BUS_SWEEP_H
+#define KITH_BUS_SWEEP_H
+/*
+ * Finds dead letters whose advisory was lost. A part of the service kith-bus.
+ *
+ * A server reports a dead message once, without waiting for an acknowledgement. So BUS_ADVISORIES misses advisories
+ * that are sent while it has no leader, or just before a power failure. Such a message stays in its queue, neither
+ * pending nor in flight. For a while, so does a message that was acknowledged while its queue had no leader.
+ *
+ * The sweep first asks the leaders of the queue's consumers to step down. The new leaders remove the acknowledged
+ * messages. Up to nats-server 2.10 they also read from disk that a dead message is in flight, find that it is dead, and
+ * report it again. A message that is still there at the next sweep, below its consumer's floor, is dead, and this
+ * module writes its advisory.
+ */
+#include "addons/bus/nats/bus_link.h"
+
+#define SWEEP_EVERY (10 * KITH_SEC)
+
+struct sweep {
+    struct bus_link link;
+    json_t *suspects; /* by queue: what the last sweep found there; NULL at first */
+};
+
+/* Looks at all queues once. What the servers do not answer is left for the next time. */
+void sweep_queues(struct sweep *s);
+void sweep_deinit(struct sweep *s);
+
+#endif

@@ -1,0 +1,106 @@
+/* The service kith-bridge: feeds the replicator with the clock and the daemon's messages. */
+#include "addons/bus/replicator/daemon/replicator_driver.h"
+#include "addons/bus/replicator/replicator.h"
+#include "core/control/services/bus.h"
+
+#define TAKE_MAX 64 /* messages in a row, before the lanes run again */
+
+static kith_time read_clock(void *context)
+{
+    (void)context;
+    return clock_now_us();
+}
+
+static void pause_briefly(void *context)
+{
+    (void)context;
+    ask_pause();
+}
+
+static struct ulid fresh_id(void *context)
+{
+    (void)context;
+    return ask_fresh_id();
+}
+
+static void log_line(void *context, const char *line)
+{
+    (void)context;
+    kith_tell("%s", line);
+}
+
+static void request_plan(void *context, const struct plan_parcels *request)
+{
+    const struct replicator_driver *d = context;
+
+    connection_send(d->conn, WIRE_PLAN_PARCELS, request);
+}
+
+static void send_parcel(void *context, const struct carry_parcel *parcel)
+{
+    const struct replicator_driver *d = context;
+
+    connection_send(d->conn, WIRE_CARRY_PARCEL, parcel);
+}
+
+/* Waits for one message of the daemon, and takes those that have arrived behind it. */
+static int take_messages(struct connection *conn, struct replicator *r, kith_time until_us)
+{
+    for (int i = 0; i < TAKE_MAX; i++) {
+        struct ask a = connection_receive(conn, i ? 0 : until_us);
+
+        if (a.result == KITH_CLIENT_TIMEOUT)
+            break;
+        if (a.result != KITH_CLIENT_OK)
+            return kith_failed("%s", kith_client_why(conn->client));
+        if (a.kind == WIRE_FAILED)
+            return kith_failed("the daemon of this host reports: " BYTES_FMT,
+                               BYTES_ARG(((const struct failed *)a.answer)->text));
+        if (a.kind == WIRE_PARCEL_PLAN)
+            replicator_take_plan(r, a.answer);
+        else if (a.kind == WIRE_CARRY_PARCEL)
+            replicator_take_parcel(r, a.answer);
+        arena_reset(conn->mem);
+    }
+    return KITH_DONE;
+}
+
+static void remove_service(struct connection *conn)
+{
+    kith_tell(
+        "no stream or queue is replicated over a bridge any more: this service removes itself");
+    (void)connection_try(conn, WIRE_CHANGE,
+                         &(struct change){.id = ask_fresh_id(),
+                                          .kind = COMMAND_KIND_RM,
+                                          .service = bytes_str(BUS_BRIDGE)},
+                         ASK_TIMEOUT_MS);
+}
+
+int bus_replicator_serve(struct connection *conn)
+{
+    struct replicator_driver driver = {.conn = conn};
+    struct replicator_io io = {.now_us = read_clock,
+                               .pause = pause_briefly,
+                               .fresh_id = fresh_id,
+                               .log = log_line,
+                               .request_plan = request_plan,
+                               .send_parcel = send_parcel};
+
+    replicator_driver_attach(&driver, &io);
+    /* No run sends a parcel each microsecond, so these numbers follow those of earlier runs. */
+    struct replicator *r = replicator_new(&io, (uint64_t)(clock_wall_us() / KITH_MS) * 1000);
+    int status = bus_own_peer(conn);
+
+    if (status == KITH_DONE)
+        status = bus_drop_root(BUS_BRIDGE);
+    while (status == KITH_DONE) {
+        status = take_messages(conn, r, replicator_run(r));
+        if (replicator_take_idle(r))
+            remove_service(conn);
+        if (status == KITH_DONE && replicator_is_orphaned(r))
+            status = kith_failed("the daemon of this host does not answer");
+    }
+    replicator_free(r);
+    replicator_driver_deinit(&driver);
+    return status;
+}

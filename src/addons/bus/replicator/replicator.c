@@ -1,0 +1,367 @@
+/* The lanes of the replicator, and the dispatch of its events (replicator.h). */
+#include "addons/bus/replicator/replicator_internal.h"
+#include "core/state/hash.h"
+#include "core/wire/text.h"
+#include "lib/base/mem.h"
+
+#define PLAN_US        (1 * KITH_SEC)
+#define UNANSWERED_MAX 10u
+#define IDLE_US        (20 * KITH_SEC)
+#define LANES_MAX      (2 * PARCEL_PLAN_LANES_MAX_ITEMS)
+#define REST_US        (4 * KITH_SEC)
+
+/* ---- lanes ---- */
+
+void lane_set_name(char ret[LANE_NAME_SIZE], struct bytes name)
+{
+    size_t len = 0;
+
+    for (; len < name.len && len < LANE_NAME_SIZE - 1; len++)
+        ret[len] = (char)name.data[len];
+    ret[len] = '\0';
+}
+
+struct lane *replicator_lane(struct replicator *r, enum parcel_lane kind, bool home,
+                             struct bytes bridge, struct bytes name, bool make)
+{
+    struct lane *l = r->lanes;
+
+    while (l && !(l->kind == kind && l->home == home && bytes_equal_str(bridge, l->bridge) &&
+                  bytes_equal_str(name, l->name)))
+        l = l->next;
+    if (l || !make)
+        return l;
+    l = mem_alloc(sizeof(*l));
+    *l = (struct lane){.next = r->lanes, .kind = kind, .home = home, .heard_us = replicator_now(r)};
+    lane_set_name(l->bridge, bridge);
+    lane_set_name(l->name, name);
+    if (home || kind == PARCEL_LANE_HANDOVER)
+        lane_set_name(l->stream, bytes_str(l->name));
+    else
+        lane_set_name(l->stream,
+                      bytes_str(arena_printf(&r->mem, "%s@%s%s", l->name, l->bridge,
+                                             kind == PARCEL_LANE_STANDBY ? BUS_STANDBY : "")));
+    r->lanes = l;
+    return l;
+}
+
+static unsigned count_lanes(const struct replicator *r)
+{
+    unsigned n = 0;
+
+    for (const struct lane *l = r->lanes; l; l = l->next)
+        n++;
+    return n;
+}
+
+static void forget_lanes(struct replicator *r, bool all)
+{
+    for (struct lane **at = &r->lanes, *l; (l = *at);) {
+        if (!all && !l->over) {
+            at = &l->next;
+            continue;
+        }
+        *at = l->next;
+        mem_free(l->copying.twins);
+        mem_free(l);
+    }
+}
+
+static bool has_messages(const struct lane *l)
+{
+    return l->home == (l->kind == PARCEL_LANE_STREAM || l->kind == PARCEL_LANE_STANDBY);
+}
+
+static void carry(struct replicator *r, struct bytes bridge, const struct ulid *cluster,
+                  const struct bridge_parcel *parcel)
+{
+    struct buf out = {0};
+
+    bridge_parcel_encode(&out, parcel);
+    r->io.send_parcel(
+        r->io.context,
+        &(struct carry_parcel){.bridge = bridge, .cluster = *cluster, .parcel = buf_bytes(&out)});
+    buf_deinit(&out);
+}
+
+void replicator_post(struct replicator *r, const struct lane *l, struct bridge_parcel parcel)
+{
+    parcel.lane = l->kind;
+    parcel.name = bytes_str(l->name);
+    parcel.home = l->home;
+    carry(r, bytes_str(l->bridge), &l->cluster, &parcel);
+}
+
+void replicator_log(struct replicator *r, const char *format, ...)
+{
+    struct buf line = {0};
+    va_list args;
+
+    va_start(args, format);
+    buf_vprintf(&line, format, args);
+    va_end(args);
+    r->io.log(r->io.context, buf_cstr(&line));
+    buf_deinit(&line);
+}
+
+void replicator_trouble(struct replicator *r, struct lane *l, const char *why)
+{
+    uint64_t hash = why ? hash64(bytes_str(why)) : 0;
+
+    if (hash != l->trouble)
+        replicator_log(r, "%s: %s", l->stream, why ? why : "replication has resumed");
+    l->trouble = hash;
+}
+
+/* The cluster with a copy keeps asking for it, and so learns when the export is withdrawn. */
+static void ask_for_copy(struct replicator *r, struct lane *l)
+{
+    struct stream_info is;
+    int status = replicator_info(r, l->stream, &is);
+
+    l->due_us = replicator_now(r) + HEARTBEAT_US;
+    l->over =
+        status == LOOKUP_ABSENT && !l->planned && replicator_now(r) >= l->heard_us + HEARTBEAT_US;
+    if (status == 0)
+        replicator_post(r, l, (struct bridge_parcel){0});
+}
+
+/* Returns when the next one is due. */
+static kith_time run_lanes(struct replicator *r)
+{
+    kith_time at_us = KITH_NEVER;
+
+    for (struct lane *l = r->lanes; l; l = l->next) {
+        uint64_t timeouts = replicator_timeouts(r);
+
+        if (replicator_now(r) < l->due_us || replicator_now(r) < l->rest_us)
+            ; /* not yet */
+        else if (has_messages(l))
+            replicator_send(r, l);
+        else if (!l->home)
+            ask_for_copy(r, l);
+        else if (l->kind == PARCEL_LANE_QUEUE)
+            replicator_offer(r, l);
+        else
+            replicator_take_over(r, l);
+        if (replicator_timeouts(r) != timeouts)
+            l->rest_us = replicator_now(r) + REST_US;
+        at_us = kith_time_min(at_us, l->due_us > l->rest_us ? l->due_us : l->rest_us);
+        arena_reset(&r->mem);
+    }
+    forget_lanes(r, /* all= */ false);
+    return at_us;
+}
+
+/* ---- the plan ---- */
+
+/* Without a response the previous list stays. */
+static void list_streams(struct replicator *r)
+{
+    struct stream_list list = {.known = true};
+
+    if (r->io.list_streams(r->io.context, &list.names, &list.n, &list.mem)) {
+        arena_deinit(&r->streams.mem);
+        r->streams = list;
+    } else {
+        arena_deinit(&list.mem);
+    }
+}
+
+static void ask_for_plan(struct replicator *r)
+{
+    struct bytes *list = arena_array(&r->mem, PLAN_PARCELS_NAMES_MAX_ITEMS, sizeof(*list));
+    struct plan_parcels request = {.names = list};
+
+    list_streams(r);
+    r->plan_us = replicator_now(r) + PLAN_US;
+    for (size_t i = 0; i < r->streams.n; i++) {
+        struct bytes name = r->streams.names[i];
+
+        if (name.len <= PLAN_PARCELS_NAMES_MAX && wire_text_ok(name) &&
+            request.names_n < PLAN_PARCELS_NAMES_MAX_ITEMS)
+            list[request.names_n++] = name;
+    }
+    r->io.request_plan(r->io.context, &request);
+    r->unanswered++;
+    arena_reset(&r->mem);
+}
+
+static void follow_plan(struct replicator *r, const struct parcel_plan *plan)
+{
+    for (struct lane *l = r->lanes; l; l = l->next)
+        l->over = l->over || l->planned;
+    for (uint32_t i = 0; i < plan->lanes_n; i++) {
+        const struct planned_lane *p = &plan->lanes[i];
+        struct lane *l = replicator_lane(r, p->lane, p->home, p->bridge, p->name, /* make= */ true);
+        uint32_t k = 0;
+
+        while (k < plan->bridges_n && !bytes_equal(plan->bridges[k].name, p->bridge))
+            k++;
+        l->planned = true;
+        l->over = false;
+        l->cluster = k < plan->bridges_n ? plan->bridges[k].cluster : (struct ulid){{0}};
+        l->up = k < plan->bridges_n && plan->bridges[k].up;
+        lane_set_name(l->realm, p->realm);
+    }
+    forget_lanes(r, /* all= */ false);
+}
+
+/* The cleanup starts again when the plan or the list of streams has changed. */
+static void renew_tidying(struct replicator *r, struct bytes encoded_plan)
+{
+    struct tidying *t = &r->tidying;
+    struct buf names = {0};
+
+    for (size_t i = 0; i < r->streams.n; i++)
+        buf_printf(&names, BYTES_FMT " ", BYTES_ARG(r->streams.names[i]));
+    uint64_t hash = hash64_pair(encoded_plan, buf_bytes(&names));
+
+    if (hash != t->hash || t->n != r->streams.n) {
+        mem_free(t->due_us);
+        *t = (struct tidying){.hash = hash,
+                              .due_us = mem_alloc(r->streams.n * sizeof(*t->due_us)),
+                              .n = r->streams.n};
+    }
+    buf_deinit(&names);
+}
+
+void replicator_take_plan(struct replicator *r, const struct parcel_plan *plan)
+{
+    struct buf encoded = {0};
+    struct wire_error err;
+    bool was_incomplete = r->plan.more;
+
+    r->unanswered = 0;
+    parcel_plan_encode(&encoded, plan);
+    arena_reset(&r->plan_mem);
+    (void)parcel_plan_decode(&r->plan, arena_bytes(&r->plan_mem, buf_bytes(&encoded)), &r->plan_mem,
+                             &err);
+    if (r->plan.more && !was_incomplete)
+        replicator_log(
+            r,
+            "more than %d streams and queues are to be replicated over bridges: the rest are "
+            "skipped",
+            PARCEL_PLAN_LANES_MAX_ITEMS);
+    follow_plan(r, &r->plan);
+    renew_tidying(r, buf_bytes(&encoded));
+    r->tidying.done = r->streams.known && !r->plan.more && replicator_tidy(r);
+    buf_deinit(&encoded);
+    arena_reset(&r->mem);
+}
+
+/* ---- parcels ---- */
+
+/* The daemons know what is exported, but not which streams exist. */
+static bool is_missing(struct replicator *r, const struct bridge_parcel *parcel)
+{
+    struct stream_info is;
+
+    if (parcel->home || parcel->lane > PARCEL_LANE_QUEUE ||
+        (parcel->lane == PARCEL_LANE_STREAM && parcel->number))
+        return false;
+    int status = replicator_info(r, arena_str(&r->mem, parcel->name), &is);
+
+    return status == LOOKUP_ABSENT ||
+           (status == 0 && is.queue != (parcel->lane == PARCEL_LANE_QUEUE));
+}
+
+static void take_on_lane(struct replicator *r, struct lane *l, const struct bridge_parcel *parcel)
+{
+    l->heard_us = replicator_now(r);
+    if (parcel->ended) {
+        if (!l->home && l->kind != PARCEL_LANE_HANDOVER)
+            (void)replicator_end(r, l); /* on failure, the next query repeats it */
+    } else if (l->kind == PARCEL_LANE_QUEUE && !l->home && parcel->shape) {
+        replicator_take_offer(r, l, parcel->shape);
+    } else if (has_messages(l)) {
+        replicator_take_receipt(r, l, parcel);
+    } else if (!l->home) {
+        replicator_take_copy(r, l, parcel);
+    } else if (l->kind == PARCEL_LANE_QUEUE) {
+        replicator_take_letters(r, l, parcel);
+    } else {
+        replicator_take_handover(r, l, parcel);
+    }
+}
+
+static void take_parcel(struct replicator *r, const struct carry_parcel *came)
+{
+    struct bytes bridge = arena_bytes(&r->mem, came->bridge);
+    struct ulid cluster = came->cluster;
+    struct bridge_parcel parcel;
+    struct wire_error err;
+
+    if (bridge_parcel_decode(&parcel, arena_bytes(&r->mem, came->parcel), &r->mem, &err))
+        return;
+    bool offers = parcel.home && parcel.shape && parcel.lane <= PARCEL_LANE_QUEUE;
+    struct lane *l = replicator_lane(r, parcel.lane, !parcel.home, bridge, parcel.name,
+                                     offers && count_lanes(r) < LANES_MAX);
+    uint64_t timeouts = replicator_timeouts(r);
+
+    if (l && replicator_now(r) < l->rest_us)
+        return;
+    if (l && offers)
+        l->cluster = cluster;
+    if (is_missing(r, &parcel))
+        carry(r, bridge, &cluster,
+              &(struct bridge_parcel){
+                  .lane = parcel.lane, .name = parcel.name, .home = true, .ended = true});
+    else if (l && ulid_equal(&l->cluster, &cluster) && replicator_timeouts(r) == timeouts)
+        take_on_lane(r, l, &parcel);
+    if (l && replicator_timeouts(r) != timeouts)
+        l->rest_us = replicator_now(r) + REST_US;
+}
+
+void replicator_take_parcel(struct replicator *r, const struct carry_parcel *carried)
+{
+    take_parcel(r, carried);
+    arena_reset(&r->mem);
+}
+
+/* ---- the machine ---- */
+
+struct replicator *replicator_new(const struct replicator_io *io, uint64_t last_number)
+{
+    struct replicator *r = mem_alloc(sizeof(*r));
+
+    *r = (struct replicator){.io = *io, .number = last_number, .busy_us = io->now_us(io->context)};
+    return r;
+}
+
+void replicator_free(struct replicator *r)
+{
+    forget_lanes(r, /* all= */ true);
+    mem_free(r->tidying.due_us);
+    arena_deinit(&r->streams.mem);
+    arena_deinit(&r->plan_mem);
+    arena_deinit(&r->mem);
+    mem_free(r);
+}
+
+kith_time replicator_run(struct replicator *r)
+{
+    if (replicator_now(r) >= r->plan_us)
+        ask_for_plan(r);
+    return kith_time_min(run_lanes(r), r->plan_us);
+}
+
+/* Messages that wait in a closed queue need no service. */
+bool replicator_take_idle(struct replicator *r)
+{
+    bool busy = r->plan.wanted || !r->tidying.done;
+
+    for (const struct lane *l = r->lanes; l; l = l->next)
+        busy = busy || !l->sending.closed_us;
+    if (busy)
+        r->busy_us = replicator_now(r);
+    if (replicator_now(r) < r->busy_us + IDLE_US)
+        return false;
+    r->busy_us = replicator_now(r);
+    return true;
+}
+
+bool replicator_is_orphaned(const struct replicator *r)
+{
+    return r->unanswered > UNANSWERED_MAX;
+}

@@ -1,0 +1,47 @@
+#ifndef KITH_BUS_REPLICATOR_H
+#define KITH_BUS_REPLICATOR_H
+/*
+ * The state machine of the service kith-bridge. It replicates messages between this cluster's bus and those of other
+ * clusters, in batches ("parcels") that the daemons carry and may drop, duplicate or reorder
+ * (core/control/federation/replication.h). It does not use NATS leaf nodes: with 2.9, a queue that is fed over one
+ * loses messages when it is full, and a live link keeps revoked permissions.
+ *
+ * The machine decides what is sent, stored, acknowledged, removed and retried. Its events are a plan, a parcel and the
+ * deadline. It reaches the clock, the daemon and the bus only through struct replicator_io, and waits for each result,
+ * so the same events and results produce the same calls. daemon/ is the driver for NATS.
+ *
+ * A lane is one stream or queue, one bridge and one direction. The side that has the messages sends a batch, and sends
+ * the next one when the receipt arrives. Without a receipt, it queries the receiver's position until it gets a
+ * response. Only the receiver stores that position, on disk, so either side may crash at any moment:
+ *
+ *   stream    NAME -> NAME@HOME, a copy. Each message carries its position in the original, and is stored only if the
+ *             copy still ends where it was last seen to end. So all messages arrive once, and in order
+ *   queue     NAME@HOME -> NAME. Messages stay in the source until they are in the target. A note records which have
+ *             arrived; ids cover the moment between storing them and writing the note
+ *   standby   NAME -> NAME@HOME_standby, a copy from which the messages that workers have completed are removed
+ *   handover  NAME, closed -> NAME in the cluster that has taken over. If the source is silent, the copy replaces it,
+ *             under the same note, so what the source sends later is not delivered again
+ */
+#include "addons/bus/replicator/replicator_io.h"
+
+struct replicator;
+
+/* `io` is copied. Parcels are numbered from `last_number` + 1. It must be at least the last number of any earlier run,
+ * whose receipts may still arrive. */
+struct replicator *replicator_new(const struct replicator_io *io, uint64_t last_number);
+void replicator_free(struct replicator *r);
+
+/* Does all that is due. Returns the deadline for the next call, which is also needed after each plan or parcel. */
+kith_time replicator_run(struct replicator *r);
+
+/* The daemon's messages. Both are copied before the first call of `io`. A parcel that is invalid, or belongs to no
+ * lane, is ignored. */
+void replicator_take_plan(struct replicator *r, const struct parcel_plan *plan);
+void replicator_take_parcel(struct replicator *r, const struct carry_parcel *carried);
+
+/* True once for every 20 s with nothing to replicate or to clean up: the service should remove itself. */
+bool replicator_take_idle(struct replicator *r);
+/* Whether more than ten requests for a plan in a row had no response. The daemon has probably restarted. */
+bool replicator_is_orphaned(const struct replicator *r);
+
+#endif

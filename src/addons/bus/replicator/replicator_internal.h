@@ -1,0 +1,201 @@
+#ifndef KITH_BUS_REPLICATOR_INTERNAL_H
+#define KITH_BUS_REPLICATOR_INTERNAL_H
+/*
+ * The state of the replicator (replicator.h), and what its files share.
+ *
+ * A function that returns false has found the bus not ready, or has logged the reason. It is called again later.
+ */
+#include "addons/bus/replicator/replicator.h"
+#include "addons/bus/wire/bus_names.h"
+
+#define HEARTBEAT_US (5 * KITH_SEC) /* each end of a lane sends at least so often */
+#define RETRY_US     (2 * KITH_SEC) /* after a failure, or without a response */
+#define BUS_SILENT   "the message bus does not answer"
+
+#define LANE_NAME_SIZE 128 /* room for any name of a lane */
+
+/* The end that has the messages. */
+struct sending {
+    bool waits;   /* for a receipt */
+    bool loaded;  /* the last parcel had messages */
+    bool known;   /* `seq` is the position that the other end has reported */
+    bool drained; /* as the last query reported */
+    uint64_t seq;
+    uint64_t oldest; /* receipts of parcels before this one are stale */
+    uint64_t told;   /* the number of removed messages at the last query */
+    uint64_t sent[REPLICATOR_BATCH_MAX];
+    uint32_t sent_n, most;
+    kith_time asked_us, pause_us, closed_us;
+};
+
+/* The end that fills a copy. */
+struct copying {
+    bool read;         /* the other fields describe the copy, */
+    uint64_t last_seq; /* as long as it ends here */
+    uint64_t seq;      /* in the original */
+    struct twin {
+        uint64_t there, here;
+    } * twins; /* owned; of a standby copy: the sequence numbers of all its messages, ascending */
+    size_t twins_n;
+};
+
+/* The end that fills a queue. */
+struct delivering {
+    bool read, dirty; /* the note */
+    uint64_t seq, also[PARCEL_NOTE_ALSO_MAX_ITEMS];
+    uint32_t also_n;
+    struct stamp {
+        char s[32];
+    } latest;
+};
+
+struct lane {
+    struct lane *next;
+    enum parcel_lane kind;
+    bool home;    /* this cluster is the home of the stream or queue */
+    bool planned; /* by the daemon; other lanes follow from another cluster's offer */
+    bool over;    /* it is to be freed */
+    bool marked;  /* of a realm's queue: a note records that it belongs to the realm */
+    char bridge[LANE_NAME_SIZE], name[LANE_NAME_SIZE], realm[LANE_NAME_SIZE];
+    char stream[LANE_NAME_SIZE]; /* in this cluster */
+    char origin[LANE_NAME_SIZE]; /* of the source stream, which all positions refer to */
+    struct ulid cluster;         /* the remote one; zero: the bridge was removed */
+    bool up;
+    kith_time due_us, heard_us;
+    kith_time
+        rest_us; /* after a timeout it is skipped until then, so that other lanes can proceed */
+    uint64_t trouble; /* hash of the last logged error */
+    struct sending sending;
+    struct copying copying;
+    struct delivering delivering;
+};
+
+/* The names of all streams of this cluster. */
+struct stream_list {
+    bool known;
+    struct arena mem;
+    const struct bytes *names; /* in mem */
+    size_t n;
+};
+
+/* The progress of the cleanup, for one plan and one list of streams. */
+struct tidying {
+    uint64_t hash;     /* of the two */
+    kith_time *due_us; /* owned; for each stream, when it is checked next */
+    size_t n;
+    bool done;
+};
+
+struct replicator {
+    struct replicator_io io;
+    struct arena mem; /* of one step */
+    struct lane *lanes;
+    uint64_t number; /* of the last parcel */
+    struct stream_list streams;
+    struct arena plan_mem;
+    struct parcel_plan plan; /* in plan_mem */
+    kith_time plan_us;       /* of the next request for one */
+    unsigned unanswered;     /* such requests in a row */
+    struct tidying tidying;
+    kith_time busy_us; /* when there last was work */
+};
+
+static inline kith_time replicator_now(const struct replicator *r)
+{
+    return r->io.now_us(r->io.context);
+}
+
+static inline uint64_t replicator_timeouts(const struct replicator *r)
+{
+    return r->io.timeouts(r->io.context);
+}
+
+/* ---- lanes: replicator.c ---- */
+
+/* Finds a lane, or with `make` creates it. NULL: there is none. */
+struct lane *replicator_lane(struct replicator *r, enum parcel_lane kind, bool home,
+                             struct bytes bridge, struct bytes name, bool make);
+/* Sets one of the names of a lane. */
+void lane_set_name(char ret[LANE_NAME_SIZE], struct bytes name);
+/* Sends to the other end, and fills in lane, name and home. */
+void replicator_post(struct replicator *r, const struct lane *l, struct bridge_parcel parcel);
+void replicator_log(struct replicator *r, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+/* Logs an error, unless it is the lane's last one. NULL: the lane has recovered. */
+void replicator_trouble(struct replicator *r, struct lane *l, const char *why);
+
+/* ---- messages and notes: replicator_store.c ---- */
+
+/* Messages after `seq`, without a gap: up to `most`, and about a parcel's bytes. There may be more. */
+uint32_t replicator_read(struct replicator *r, const char *stream, uint64_t seq, uint32_t most,
+                         struct parcel_letter *ret);
+bool replicator_remove(struct replicator *r, const char *stream, const uint64_t *seqs, size_t n);
+/* Publishes up to REPLICATOR_BATCH_MAX. Returns why the first failure occurred; NULL: all are stored. */
+const char *replicator_store(struct replicator *r, const struct nats_message *m, size_t n,
+                             enum publish_outcome *ret);
+/* Whether a server accepts a message of this size. `limit` is the stream's own, if it is over 0. */
+bool replicator_fits(const struct replicator *r, struct nats_message m, int64_t limit);
+
+/* Small values by key, in a stream of their own. An absent one is empty. */
+bool replicator_note_read(struct replicator *r, const char *key, struct bytes *ret);
+bool replicator_note_write(struct replicator *r, const char *key, struct bytes value);
+
+/* ---- the configuration of streams: replicator_shape.c ---- */
+
+/* 0, LOOKUP_ABSENT or LOOKUP_UNKNOWN. *ret is in r->mem. */
+int replicator_info(struct replicator *r, const char *stream, struct stream_info *ret);
+/* Creates the lane's own stream, or gives it this shape. `is` NULL: it does not exist yet. */
+bool replicator_shape(struct replicator *r, struct lane *l, const struct stream_info *is,
+                      const struct parcel_shape *shape, const char *origin);
+/* Creates what is missing of a realm's queue. */
+bool replicator_make_queue(struct replicator *r, struct lane *l, const struct parcel_shape *shape);
+/* A closed queue refuses publishers. */
+bool replicator_close(struct replicator *r, struct lane *l, const char *stream, bool closed);
+bool replicator_delete(struct replicator *r, struct lane *l, const char *stream);
+
+/* ---- the end that has the messages: replicator_send.c ---- */
+
+void replicator_send(struct replicator *r, struct lane *l); /* when it is due */
+void replicator_take_receipt(struct replicator *r, struct lane *l,
+                             const struct bridge_parcel *receipt);
+
+/* ---- the end that fills a copy: replicator_copy.c ---- */
+
+void replicator_take_copy(struct replicator *r, struct lane *l, const struct bridge_parcel *parcel);
+/* Turns a message of a copy into its original. False: another publisher has stored it. */
+bool replicator_original(struct parcel_letter *letter, const char *stream);
+
+/* ---- the end that fills a queue: replicator_queue.c ---- */
+
+void replicator_offer(struct replicator *r, struct lane *l); /* when it is due */
+void replicator_take_offer(struct replicator *r, struct lane *l, const struct parcel_shape *shape);
+void replicator_take_letters(struct replicator *r, struct lane *l,
+                             const struct bridge_parcel *parcel);
+/* Stores those that the queue has not received, and advances l->delivering.seq. Returns why not all; NULL: all. */
+const char *replicator_deliver(struct replicator *r, struct lane *l, struct bytes origin,
+                               const struct parcel_letter *letters, uint32_t n);
+
+/* ---- queues of realms: replicator_realm.c ---- */
+
+const char *replicator_standby_name(struct replicator *r, const struct lane *l);
+bool replicator_keep_shape(struct replicator *r, const struct lane *l,
+                           const struct parcel_shape *shape);
+/* In the active cluster, when it is due: creates and opens the queue, and fills it from the copy if necessary. */
+void replicator_take_over(struct replicator *r, struct lane *l);
+void replicator_take_handover(struct replicator *r, struct lane *l,
+                              const struct bridge_parcel *parcel);
+/* Whether the queue belonged to the realm while this cluster was active. Another queue of its name is not touched. */
+bool replicator_is_marked(struct replicator *r, struct lane *l);
+bool replicator_mark(struct replicator *r, const char *queue, bool on);
+/* Moves some messages of the copy into the queue. True: the copy no longer exists. */
+bool replicator_promote(struct replicator *r, struct lane *l);
+
+/* ---- cleanup: replicator_tidy.c ---- */
+
+/* The home cluster has withdrawn the export, or the bridge was removed. */
+bool replicator_end(struct replicator *r, struct lane *l);
+/* Finds the lanes of the streams that a replicator has created, and ends those that r->plan does not allow. Returns
+ * whether nothing is left to do. */
+bool replicator_tidy(struct replicator *r);
+
+#endif

@@ -1,0 +1,287 @@
+/* The end of a lane that fills a queue, and how other clusters learn that they may send to one (replicator.h). */
+#include "addons/bus/replicator/replicator_internal.h"
+#include "addons/bus/wire/nats_frame.h"
+#include "core/state/hash.h"
+#include "core/wire/text.h"
+#include "lib/base/subject.h"
+
+#define UNSURE_US (15 * KITH_SEC) /* a new leader takes 4 to 9 s */
+
+/* ---- which ones it has got ---- */
+
+/* Servers leave out zeros at the end of a time; with them times compare as texts. */
+static struct stamp stamp_of(struct bytes time)
+{
+    struct stamp ret = {"0000-00-00T00:00:00.000000000"};
+
+    for (size_t i = 0; i < time.len && ret.s[i] && time.data[i] != 'Z'; i++)
+        ret.s[i] = (char)time.data[i];
+    return ret;
+}
+
+static bool stamp_is_after(struct stamp a, struct stamp b)
+{
+    return bytes_compare(bytes_str(a.s), bytes_str(b.s)) > 0;
+}
+
+static uint64_t source_of(const struct lane *l)
+{
+    return hash64_pair(bytes_str(l->origin), bytes_str(l->name));
+}
+
+static const char *note_key(struct replicator *r, const struct lane *l)
+{
+    return arena_printf(&r->mem, "got.%s.%016llx", l->bridge, (unsigned long long)source_of(l));
+}
+
+static void write_note(struct replicator *r, struct lane *l)
+{
+    struct delivering *x = &l->delivering;
+    struct buf out = {0};
+
+    parcel_note_encode(&out, &(struct parcel_note){.seq = x->seq,
+                                                   .also = x->also,
+                                                   .also_n = x->also_n,
+                                                   .latest = bytes_str(x->latest.s)});
+    x->dirty = x->dirty && !replicator_note_write(r, note_key(r, l), buf_bytes(&out));
+    buf_deinit(&out);
+}
+
+static bool read_note(struct replicator *r, struct lane *l, struct bytes origin)
+{
+    struct delivering *x = &l->delivering;
+    struct parcel_note note = {0};
+    struct wire_error err;
+    struct bytes value;
+
+    if (x->read && bytes_equal_str(origin, l->origin))
+        return true;
+    write_note(r, l);
+    lane_set_name(l->origin, origin);
+    *x = (struct delivering){0};
+    if (!replicator_note_read(r, note_key(r, l), &value) ||
+        (value.len && parcel_note_decode(&note, value, &r->mem, &err)))
+        return false;
+    x->read = true;
+    x->seq = note.seq;
+    x->latest = stamp_of(note.latest);
+    for (; x->also_n < note.also_n; x->also_n++)
+        x->also[x->also_n] = note.also[x->also_n];
+    return true;
+}
+
+static bool has_got(const struct delivering *x, uint64_t seq)
+{
+    uint32_t i = 0;
+
+    while (i < x->also_n && x->also[i] != seq)
+        i++;
+    return seq <= x->seq || i < x->also_n;
+}
+
+/* A server that has lost the end of its store gives out numbers again: such a letter is newer than all that came. */
+static void forget_reused(struct delivering *x, const struct parcel_letter *letters, uint32_t n)
+{
+    for (uint32_t i = 0; i < n; i++) {
+        if (has_got(x, letters[i].seq) && stamp_is_after(stamp_of(letters[i].time), x->latest)) {
+            x->seq = letters[i].seq - 1 < x->seq ? letters[i].seq - 1 : x->seq;
+            x->also_n = 0;
+            return;
+        }
+    }
+}
+
+static void note_got(struct delivering *x, const struct parcel_letter *letter)
+{
+    struct stamp time = stamp_of(letter->time);
+
+    x->also[x->also_n++] = letter->seq;
+    if (stamp_is_after(time, x->latest))
+        x->latest = time;
+    x->dirty = true;
+}
+
+/* Letters are the oldest that their sender has: so all before the first one that is missing here have come. */
+static void move_on(struct delivering *x, const struct parcel_letter *letters, uint32_t n)
+{
+    uint32_t left = 0;
+
+    for (uint32_t i = 0; i < n && has_got(x, letters[i].seq); i++)
+        x->seq = letters[i].seq > x->seq ? letters[i].seq : x->seq;
+    for (uint32_t i = 0; i < x->also_n; i++) {
+        if (x->also[i] > x->seq)
+            x->also[left++] = x->also[i];
+    }
+    x->also_n = left;
+}
+
+/* ---- where a letter goes ---- */
+
+static bool takes(const struct parcel_shape *queue, struct bytes subject)
+{
+    uint32_t i = 0;
+
+    while (i < queue->subjects_n && !subject_matches(queue->subjects[i], subject))
+        i++;
+    return i < queue->subjects_n && subject_ok(subject);
+}
+
+/* Of a lane `queue` it is what stood behind NAME@HOME. Empty: the queue takes no such subject. */
+static struct bytes subject_here(struct replicator *r, const struct lane *l,
+                                 const struct parcel_shape *queue, struct bytes subject)
+{
+    if (l->kind == PARCEL_LANE_QUEUE) {
+        struct bytes named =
+            bytes_str(arena_printf(&r->mem, "%s" BYTES_FMT, l->name, BYTES_ARG(subject)));
+
+        if (takes(queue, named))
+            return named;
+        if (subject.len)
+            subject = bytes_of(subject.data + 1, subject.len - 1);
+    }
+    return takes(queue, subject) ? subject : (struct bytes){0};
+}
+
+/* What the queue will never take, since it was changed meanwhile, must not hold up all behind it. */
+static struct nats_message message_of(struct replicator *r, const struct lane *l,
+                                      const struct parcel_shape *queue,
+                                      const struct parcel_letter *letter)
+{
+    struct buf headers = {0};
+
+    buf_printf(&headers, "Nats-Msg-Id: %s/%016llx/%llu\r\n", l->bridge,
+               (unsigned long long)(source_of(l) ^ hash64(letter->time)),
+               (unsigned long long)letter->seq);
+    size_t id = headers.len;
+
+    bus_headers_copy(&headers, letter->headers);
+    struct nats_message m = {.subject = subject_here(r, l, queue, letter->subject),
+                             .headers = arena_bytes(&r->mem, buf_bytes(&headers)),
+                             .payload = letter->payload};
+
+    if (!replicator_fits(r, m, queue->message_bytes_max)) /* it has no room for its id */
+        m.headers = bytes_of(m.headers.data + id, m.headers.len - id);
+    if (!m.subject.len || !replicator_fits(r, m, queue->message_bytes_max)) {
+        buf_printf(&headers,
+                   "Dead-Subject: " BYTES_FMT "\r\nDead-Reason: it came from %s, and %s\r\n",
+                   BYTES_ARG(m.subject.len ? m.subject : bytes_str(l->name)), l->bridge,
+                   m.subject.len ? "is too large for its queue"
+                                 : "its queue does not accept this subject");
+        m.subject =
+            bytes_str(arena_printf(&r->mem, "dead.%s." BUS_WORKERS ".%s", l->name, l->name));
+        m.headers = arena_bytes(&r->mem, buf_bytes(&headers));
+        (void)r->io.prepare_dead_letters(r->io.context, /* with_service= */ false);
+    }
+    buf_deinit(&headers);
+    return m;
+}
+
+/* ---- storing ---- */
+
+/* Messages with an unknown outcome are published again now, while the servers remember their ids. */
+static const char *store(struct replicator *r, struct delivering *x, struct nats_message *messages,
+                         const struct parcel_letter **of, size_t n)
+{
+    enum publish_outcome outcomes[REPLICATOR_BATCH_MAX];
+    kith_time until_us = replicator_now(r) + UNSURE_US;
+    const char *refused = NULL;
+
+    while (n && replicator_now(r) < until_us) {
+        const char *why = replicator_store(r, messages, n, outcomes);
+        size_t left = 0;
+
+        for (size_t i = 0; i < n; i++) {
+            if (outcomes[i] == PUBLISH_STORED) {
+                note_got(x, of[i]);
+            } else if (outcomes[i] == PUBLISH_REFUSED) {
+                refused = why;
+            } else {
+                messages[left] = messages[i];
+                of[left++] = of[i];
+            }
+        }
+        if ((n = left))
+            r->io.pause(r->io.context);
+    }
+    return n ? BUS_SILENT : refused;
+}
+
+const char *replicator_deliver(struct replicator *r, struct lane *l, struct bytes origin,
+                               const struct parcel_letter *letters, uint32_t n)
+{
+    struct nats_message messages[REPLICATOR_BATCH_MAX];
+    const struct parcel_letter *of[REPLICATOR_BATCH_MAX];
+    struct delivering *x = &l->delivering;
+    struct stream_info is;
+    const char *why = NULL;
+    size_t count = 0;
+
+    if (!read_note(r, l, origin))
+        return BUS_SILENT;
+    forget_reused(x, letters, n);
+    if (replicator_info(r, l->name, &is) || is.parked)
+        return BUS_SILENT;
+    if (!is.queue || is.closed)
+        return is.queue ? "the queue is closed there" : "it is a stream there, not a queue";
+    for (uint32_t i = 0; i < n && !why; i++) {
+        if (has_got(x, letters[i].seq))
+            continue;
+        messages[count] = message_of(r, l, &is.shape, &letters[i]);
+        if ((is.shape.messages_max > 0 && is.messages + count >= (uint64_t)is.shape.messages_max) ||
+            (count && x->also_n + count >= PARCEL_NOTE_ALSO_MAX_ITEMS - 1) ||
+            x->also_n == PARCEL_NOTE_ALSO_MAX_ITEMS)
+            why = "the queue is full";
+        else if (!replicator_fits(r, messages[count], /* limit= */ 0))
+            why = "a message exceeds the size limit of the remote message bus";
+        else
+            of[count++] = &letters[i];
+    }
+    const char *refused = store(r, x, messages, of, count);
+
+    move_on(x, letters, n);
+    write_note(r, l);
+    return refused ? refused : why;
+}
+
+void replicator_take_letters(struct replicator *r, struct lane *l,
+                             const struct bridge_parcel *parcel)
+{
+    const char *why = replicator_deliver(r, l, parcel->origin, parcel->letters, parcel->letters_n);
+
+    replicator_post(r, l,
+                    (struct bridge_parcel){.number = parcel->number,
+                                           .origin = parcel->origin,
+                                           .seq = l->delivering.seq,
+                                           .why = wire_text_make(&r->mem, bytes_str(why ? why : ""),
+                                                                 BRIDGE_PARCEL_WHY_MAX)});
+}
+
+/* ---- offers ---- */
+
+void replicator_offer(struct replicator *r, struct lane *l)
+{
+    struct stream_info is;
+
+    /* The first ones start the service of the other cluster, and are lost. */
+    l->due_us = replicator_now(r) +
+                (replicator_now(r) < l->heard_us + 2 * HEARTBEAT_US ? HEARTBEAT_US : RETRY_US);
+    if (replicator_info(r, l->name, &is) == 0 && is.queue && !is.parked && is.shape.subjects_n)
+        replicator_post(r, l, (struct bridge_parcel){.shape = &is.shape});
+}
+
+void replicator_take_offer(struct replicator *r, struct lane *l, const struct parcel_shape *shape)
+{
+    struct ulid fresh = r->io.fresh_id(r->io.context);
+    struct stream_info is;
+    int status = replicator_info(r, l->stream, &is);
+
+    if (status == LOOKUP_ABSENT)
+        (void)replicator_shape(r, l, /* is= */ NULL, shape, ulid_text(&fresh).s);
+    else if (status == 0 &&
+             (!is.ours || is.kind != l->kind || !ulid_equal(&is.cluster, &l->cluster)))
+        replicator_trouble(
+            r, l,
+            "this name is in use, perhaps by messages for a previous bridge: remove that queue");
+    else if (status == 0 && !is.parked)
+        (void)replicator_shape(r, l, &is, shape, is.origin);
+}

@@ -1,0 +1,140 @@
+/* The configuration of the replicator's streams. Only subjects and limits are taken from another cluster. */
+#include "addons/bus/replicator/replicator_internal.h"
+#include "lib/base/subject.h"
+
+int replicator_info(struct replicator *r, const char *stream, struct stream_info *ret)
+{
+    return r->io.get_stream(r->io.context, stream, ret, &r->mem);
+}
+
+static bool change_stream(struct replicator *r, struct lane *l, struct stream_change change)
+{
+    const char *refusal = NULL;
+    bool done = r->io.change_stream(r->io.context, &change, &refusal, &r->mem);
+
+    if (refusal)
+        replicator_trouble(r, l, refusal);
+    return done;
+}
+
+static int64_t limit_of(int64_t value)
+{
+    return value > 0 ? value : -1;
+}
+
+/* mail is mail@eu, mail.high is mail@eu.high, and any other subject stands behind mail@eu. */
+static struct bytes waiting_subject(struct replicator *r, const struct lane *l,
+                                    struct bytes subject)
+{
+    size_t len = bytes_str(l->name).len;
+    bool named = bytes_starts(subject, bytes_str(l->name)) &&
+                 (subject.len == len || subject.data[len] == '.');
+    struct bytes rest = named ? bytes_of(subject.data + len, subject.len - len) : subject;
+
+    return bytes_str(
+        arena_printf(&r->mem, "%s%s" BYTES_FMT, l->stream, named ? "" : ".", BYTES_ARG(rest)));
+}
+
+/* The waiting queue refuses what the home queue would refuse. Overlapping subjects would store a message twice. */
+static void shape_waiting(struct replicator *r, const struct lane *l, struct parcel_shape *shape)
+{
+    struct bytes *list = arena_array(&r->mem, shape->subjects_n, sizeof(*list));
+    uint32_t n = 0;
+
+    for (uint32_t i = 0; i < shape->subjects_n; i++) {
+        struct bytes subject = waiting_subject(r, l, shape->subjects[i]);
+        uint32_t k = 0;
+
+        while (k < n && !subject_matches(list[k], subject) && !subject_matches(subject, list[k]))
+            k++;
+        if (k == n)
+            list[n++] = subject;
+        else if (!subject_matches(list[k], subject))
+            list[k] = subject;
+    }
+    shape->subjects = list;
+    shape->subjects_n = n;
+    shape->per_subject_max = 0;
+    if (shape->message_bytes_max <= 0 || shape->message_bytes_max > REPLICATOR_MESSAGE_MAX)
+        shape->message_bytes_max = REPLICATOR_MESSAGE_MAX;
+}
+
+static bool is_shaped(const struct parcel_shape *is, const struct parcel_shape *wanted)
+{
+    uint32_t i = 0;
+
+    while (i < is->subjects_n && i < wanted->subjects_n &&
+           bytes_equal(is->subjects[i], wanted->subjects[i]))
+        i++;
+    return i == is->subjects_n && i == wanted->subjects_n &&
+           limit_of(is->messages_max) == limit_of(wanted->messages_max) &&
+           limit_of(is->bytes_max) == limit_of(wanted->bytes_max) &&
+           limit_of(is->age_ns) == limit_of(wanted->age_ns) &&
+           limit_of(is->per_subject_max) == limit_of(wanted->per_subject_max) &&
+           limit_of(is->message_bytes_max) == limit_of(wanted->message_bytes_max);
+}
+
+bool replicator_shape(struct replicator *r, struct lane *l, const struct stream_info *is,
+                      const struct parcel_shape *shape, const char *origin)
+{
+    struct bytes all = bytes_str(arena_printf(&r->mem, "%s.>", l->stream));
+    struct parcel_shape wanted = *shape;
+
+    if (l->kind == PARCEL_LANE_STANDBY) /* it loses what its original loses, and nothing else */
+        wanted = (struct parcel_shape){0};
+    if (l->kind == PARCEL_LANE_QUEUE) {
+        shape_waiting(r, l, &wanted);
+    } else {
+        wanted.subjects = &all;
+        wanted.subjects_n = 1;
+        wanted.message_bytes_max = 0; /* its messages have more headers */
+    }
+    if (is && !is->closed && is_shaped(&is->shape, &wanted))
+        return true;
+    struct stream_owner owner = {
+        .kind = l->kind, .cluster = l->cluster, .origin = origin, .realm = l->realm};
+
+    return change_stream(r, l,
+                         (struct stream_change){.kind = is ? STREAM_UPDATE : STREAM_CREATE,
+                                                .stream = l->stream,
+                                                .queue = l->kind != PARCEL_LANE_STREAM,
+                                                .shape = &wanted,
+                                                .owner = &owner});
+}
+
+bool replicator_make_queue(struct replicator *r, struct lane *l, const struct parcel_shape *shape)
+{
+    struct stream_change create = {
+        .kind = STREAM_CREATE, .stream = l->name, .queue = true, .shape = shape};
+    struct stream_info is;
+    int status = replicator_info(r, l->name, &is);
+
+    if (status == LOOKUP_UNKNOWN ||
+        (status == 0 && (!is.queue || is.consumers >= shape->workers_n)))
+        return status == 0;
+    if (status == LOOKUP_ABSENT && !change_stream(r, l, create))
+        return false;
+    /* The workers come last, because their presence shows that the queue is complete. */
+    if (!r->io.prepare_dead_letters(r->io.context, /* with_service= */ true))
+        return false;
+    for (uint32_t i = 0; i < shape->workers_n; i++) {
+        struct stream_change add = {
+            .kind = STREAM_ADD_WORKERS, .stream = l->name, .workers = &shape->workers[i]};
+
+        if (subject_is_stream(add.workers->name) && !change_stream(r, l, add))
+            return false;
+    }
+    return true;
+}
+
+bool replicator_close(struct replicator *r, struct lane *l, const char *stream, bool closed)
+{
+    return change_stream(
+        r, l,
+        (struct stream_change){.kind = closed ? STREAM_CLOSE : STREAM_OPEN, .stream = stream});
+}
+
+bool replicator_delete(struct replicator *r, struct lane *l, const char *stream)
+{
+    return change_stream(r, l, (struct stream_change){.kind = STREAM_DELETE, .stream = stream});
+}

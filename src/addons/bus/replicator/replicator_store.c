@@ -1,0 +1,142 @@
+/* How the replicator reads, removes and stores messages, in batches, and its notes (replicator.h). */
+#include "addons/bus/replicator/replicator_internal.h"
+#include "core/wire/text.h"
+
+#include <string.h>
+
+/* The bridge's heartbeats wait behind a parcel. A larger message is sent alone. */
+#define PARCEL_BYTES (256u << 10)
+#define NOTES        "KITH-BRIDGE"
+#define NOTE         "_BRIDGE."
+
+/* ---- reading ---- */
+
+/* A stored message, within the bounds of a parcel. */
+static struct parcel_letter letter_of(const struct parcel_letter *m)
+{
+    size_t size = m->headers.len + m->payload.len;
+    struct parcel_letter ret = {.seq = m->seq,
+                                .subject = wire_text_clip(m->subject, PARCEL_LETTER_SUBJECT_MAX),
+                                .time = wire_text_clip(m->time, PARCEL_LETTER_TIME_MAX)};
+
+    if (size > REPLICATOR_MESSAGE_MAX) {
+        ret.left_out = size;
+    } else {
+        ret.headers = m->headers;
+        ret.payload = m->payload;
+    }
+    return ret;
+}
+
+static size_t size_of(const struct parcel_letter *letter)
+{
+    return letter->subject.len + letter->headers.len + letter->payload.len + 64;
+}
+
+/*
+ * Each request is for the next message from some number on, so an answer also says that there is none before it. The
+ * window doubles while that pays, and is no larger than what is likely to fit: all answers come at once.
+ */
+uint32_t replicator_read(struct replicator *r, const char *stream, uint64_t seq, uint32_t most,
+                         struct parcel_letter *ret)
+{
+    struct parcel_letter found[REPLICATOR_BATCH_MAX];
+    size_t bytes = 0, width = 1;
+    uint32_t n = 0;
+
+    while (width) {
+        uint32_t before = n;
+
+        memset(found, 0, width * sizeof(*found));
+        r->io.get_messages(r->io.context, stream, seq + 1, width, found, &r->mem);
+        for (size_t i = 0; i < width; i++) {
+            struct parcel_letter letter = letter_of(&found[i]);
+
+            if (!letter.seq || (n && bytes + size_of(&letter) > PARCEL_BYTES))
+                return n;
+            if (letter.seq <= seq)
+                continue;
+            ret[n++] = letter;
+            seq = letter.seq;
+            bytes += size_of(&letter);
+        }
+        size_t room = n && bytes < PARCEL_BYTES ? (PARCEL_BYTES - bytes) / (bytes / n) : 0;
+
+        width = 2 * (size_t)(n - before);
+        width = width < room ? width : room;
+        width = width < most - n ? width : most - n;
+    }
+    return n;
+}
+
+/* ---- removing and storing ---- */
+
+bool replicator_remove(struct replicator *r, const char *stream, const uint64_t *seqs, size_t n)
+{
+    for (size_t at = 0; at < n; at += REPLICATOR_BATCH_MAX) {
+        size_t count = n - at < REPLICATOR_BATCH_MAX ? n - at : REPLICATOR_BATCH_MAX;
+
+        if (!r->io.delete_messages(r->io.context, stream, seqs + at, count))
+            return false;
+    }
+    return true;
+}
+
+const char *replicator_store(struct replicator *r, const struct nats_message *m, size_t n,
+                             enum publish_outcome *ret)
+{
+    for (size_t i = 0; i < n; i++)
+        ret[i] = PUBLISH_UNKNOWN;
+    const char *refusal = r->io.publish(r->io.context, m, n, ret, &r->mem);
+
+    for (size_t i = 0; i < n; i++) {
+        if (ret[i] != PUBLISH_STORED)
+            return ret[i] == PUBLISH_REFUSED ? refusal : BUS_SILENT;
+    }
+    return NULL;
+}
+
+bool replicator_fits(const struct replicator *r, struct nats_message m, int64_t limit)
+{
+    uint64_t size =
+        m.payload.len + (m.headers.len ? m.headers.len + sizeof("NATS/1.0\r\n\r\n") - 1 : 0);
+
+    return size <= r->io.payload_max(r->io.context) && (limit <= 0 || size <= (uint64_t)limit);
+}
+
+/* ---- notes ---- */
+
+bool replicator_note_read(struct replicator *r, const char *key, struct bytes *ret)
+{
+    struct stream_info notes;
+    int status = replicator_info(r, NOTES, &notes);
+
+    *ret = (struct bytes){0};
+    if (status == 0)
+        status = r->io.get_last(r->io.context, NOTES, arena_printf(&r->mem, NOTE "%s", key), ret,
+                                &r->mem);
+    return status != LOOKUP_UNKNOWN;
+}
+
+/* A failure shows when the note is stored. */
+static void create_notes(struct replicator *r)
+{
+    struct bytes subjects = bytes_str(NOTE ">");
+    struct parcel_shape shape = {.subjects = &subjects, .subjects_n = 1};
+    struct stream_change change = {.kind = STREAM_CREATE_NOTES, .stream = NOTES, .shape = &shape};
+    const char *refusal = NULL;
+
+    (void)r->io.change_stream(r->io.context, &change, &refusal, &r->mem);
+}
+
+bool replicator_note_write(struct replicator *r, const char *key, struct bytes value)
+{
+    struct nats_message m = {.subject = bytes_str(arena_printf(&r->mem, NOTE "%s", key)),
+                             .payload = value};
+    struct stream_info notes;
+    enum publish_outcome outcome;
+
+    if (replicator_info(r, NOTES, &notes) == LOOKUP_ABSENT)
+        create_notes(r);
+    return !replicator_store(r, &m, 1, &outcome);
+}

@@ -1,0 +1,132 @@
+/* What becomes of the replicator's streams when an export, a realm or a bridge ends (replicator.h). */
+#include "addons/bus/replicator/replicator_internal.h"
+#include "core/control/catalog/patterns.h"
+#include "core/control/services/bus.h"
+
+#include <string.h>
+
+/* Copies go. Messages that wait were acknowledged: they stay for a person, or until the queue is exported again. */
+bool replicator_end(struct replicator *r, struct lane *l)
+{
+    struct stream_info is;
+    int status = replicator_info(r, l->stream, &is);
+
+    if (status || !is.ours || is.kind != l->kind || is.parked)
+        return status != LOOKUP_UNKNOWN;
+    if (l->kind == PARCEL_LANE_QUEUE && is.closed)
+        return true;
+    if (l->kind == PARCEL_LANE_QUEUE ? !replicator_close(r, l, l->stream, /* closed= */ true)
+                                     : !replicator_delete(r, l, l->stream))
+        return false;
+    replicator_log(r, "%s is no longer replicated over the bridge: %s", l->stream,
+                   l->kind == PARCEL_LANE_QUEUE ? "it is closed, and keeps its pending messages"
+                                                : "the copy is removed");
+    l->copying.read = false;
+    return true;
+}
+
+static bool is_joined(const struct parcel_plan *plan, struct bytes bridge,
+                      const struct ulid *cluster)
+{
+    uint32_t i = 0;
+
+    while (i < plan->bridges_n && !bytes_equal(plan->bridges[i].name, bridge))
+        i++;
+    return i < plan->bridges_n && ulid_equal(&plan->bridges[i].cluster, cluster);
+}
+
+static bool is_of_realm(const struct parcel_plan *plan, struct bytes queue)
+{
+    uint32_t i = 0;
+
+    while (i < plan->lanes_n &&
+           !(plan->lanes[i].realm.len && bytes_equal(plan->lanes[i].name, queue)))
+        i++;
+    return i < plan->lanes_n;
+}
+
+/* A queue that belongs to no realm any more is this cluster's own again. */
+static bool tidy_queue(struct replicator *r, const char *name, const struct stream_info *is)
+{
+    struct lane l = {0};
+
+    lane_set_name(l.stream, bytes_str(name));
+    return (!is->closed || replicator_close(r, &l, name, /* closed= */ false)) &&
+           replicator_mark(r, name, /* on= */ false);
+}
+
+/* When its realm is ended a copy stays, as those of services and keys do; when it was only taken out of it, it goes. */
+static bool tidy_standby(struct replicator *r, const struct parcel_plan *plan, struct bytes bridge,
+                         struct bytes name, const struct stream_info *is)
+{
+    struct lane l = {.kind = PARCEL_LANE_HANDOVER, .due_us = KITH_NEVER};
+
+    lane_set_name(l.bridge, bridge);
+    lane_set_name(l.name, name);
+    lane_set_name(l.stream, bytes_str(replicator_standby_name(r, &l)));
+    if (patterns_match(plan->realms, plan->realms_n, bytes_str(is->realm)))
+        return replicator_delete(r, &l, l.stream);
+    return replicator_promote(r, &l);
+}
+
+/* The part of a text before a separator, or all of it. */
+static struct bytes text_before(struct bytes text, char separator)
+{
+    const uint8_t *end = memchr(text.data, separator, text.len);
+
+    return end ? bytes_of(text.data, (size_t)(end - text.data)) : text;
+}
+
+/* NAME@BRIDGE, or with BUS_STANDBY behind it. */
+static bool tidy_ours(struct replicator *r, const struct parcel_plan *plan, const char *stream,
+                      const struct stream_info *is)
+{
+    struct bytes name = text_before(bytes_str(stream), '@');
+    struct bytes bridge = text_before(bytes_str(stream + name.len + 1), '_');
+
+    if (name.len > BRIDGE_PARCEL_NAME_MAX || bridge.len > CARRY_PARCEL_BRIDGE_MAX)
+        return true;
+    if (is->kind == PARCEL_LANE_STANDBY)
+        return is_of_realm(plan, name) || tidy_standby(r, plan, bridge, name, is);
+    struct lane *l =
+        replicator_lane(r, is->kind, /* home= */ false, bridge, name, /* make= */ true);
+
+    l->cluster = is->cluster;
+    return is_joined(plan, bridge, &is->cluster) || replicator_end(r, l);
+}
+
+static bool tidy_one(struct replicator *r, const struct parcel_plan *plan, const char *name)
+{
+    bool is_remote = memchr(name, '@', bytes_str(name).len) != NULL;
+    struct stream_info is;
+
+    if (!is_remote &&
+        (!bus_stream_may_cross(bytes_str(name)) || is_of_realm(plan, bytes_str(name))))
+        return true;
+    int status = replicator_info(r, name, &is);
+
+    if (status)
+        return status == LOOKUP_ABSENT;
+    return is_remote ? !is.ours || tidy_ours(r, plan, name, &is)
+                     : !is.queue || tidy_queue(r, name, &is);
+}
+
+bool replicator_tidy(struct replicator *r)
+{
+    uint64_t timeouts = replicator_timeouts(r);
+    bool all = true;
+
+    for (size_t i = 0; i < r->streams.n; i++) {
+        kith_time *due_us = &r->tidying.due_us[i];
+
+        if (replicator_now(r) >= *due_us && replicator_timeouts(r) == timeouts) {
+            if (tidy_one(r, &r->plan, arena_str(&r->mem, r->streams.names[i])))
+                *due_us = KITH_NEVER;
+            else
+                *due_us = replicator_timeouts(r) == timeouts ? 0 : replicator_now(r) + KITH_MIN;
+            arena_reset(&r->mem);
+        }
+        all = all && *due_us == KITH_NEVER;
+    }
+    return all;
+}

@@ -1,0 +1,405 @@
+#include "addons/bus/rpc/call_graph.h"
+
+#include "lib/base/mem.h"
+#include "lib/base/tree.h"
+#include "lib/jsonschema/json_exact.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+struct links {
+    struct call **items;
+    size_t count, cap;
+};
+
+struct call {
+    const char *id, *function;
+    const json_t *with;
+    size_t number;
+    struct links needs, needed_by; /* each once */
+    size_t missing;                /* results */
+    enum { WAITS, MADE, DONE, FAILED, SKIPPED } state;
+    bool taken; /* another call got its result */
+    json_t *arguments, *result;
+    char *why;
+    struct call *next; /* that can be made, or whose needs are looked at */
+    TREE_ENTRY(call) by_id;
+};
+
+static int compare(const struct call *a, const struct call *b)
+{
+    return strcmp(a->id, b->id);
+}
+
+TREE_DEFINE(call_tree, call, by_id, compare)
+
+struct call_graph {
+    json_t *request;
+    struct call *calls;
+    size_t count, ended;
+    struct call_tree by_id;
+    struct call *first, **last; /* that can be made */
+};
+
+/* ---- references ---- */
+
+static void link_to(struct links *l, struct call *to)
+{
+    if (l->count == l->cap) {
+        l->cap = l->cap ? 2 * l->cap : 4;
+        l->items = mem_grow(l->items, l->cap, sizeof(struct call *));
+    }
+    l->items[l->count++] = to;
+}
+
+static void need(struct call *c, struct call *other)
+{
+    for (size_t i = 0; i < c->needs.count; i++) {
+        if (c->needs.items[i] == other)
+            return;
+    }
+    link_to(&c->needs, other);
+    link_to(&other->needed_by, c);
+    c->missing++;
+}
+
+/* NULL: it is no string. A verbatim node (json_exact.h) may be a number. */
+static const char *text_of(const json_t *value)
+{
+    return json_exact_token(value).len ? NULL : json_string_value(value);
+}
+
+static struct call *find(struct call_graph *g, const json_t *id)
+{
+    return text_of(id)
+               ? TREE_FIND(call_tree, &g->by_id, &(struct call){.id = json_string_value(id)})
+               : NULL;
+}
+
+static bool is_literal(const json_t *value)
+{
+    return json_object_size(value) == 1 && json_object_get(value, "$literal");
+}
+
+/* All references in a value, however deep: the same walk as replace(). */
+static bool find_needs(struct call_graph *g, struct call *c, const json_t *value, struct buf *why)
+{
+    const json_t *id = json_object_get(value, "$result"), *at = json_object_get(value, "at");
+    const char *key;
+    json_t *member;
+
+    if (is_literal(value))
+        return true;
+    if (id) {
+        struct call *other = find(g, id);
+
+        if (!other || json_object_size(value) != (at ? 2u : 1u) || (at && !text_of(at))) {
+            buf_printf(why, "%s: ", c->id);
+            json_exact_write(why, value, JSON_COMPACT);
+            buf_str(why, other ? ": a reference must be {\"$result\": ID}, optionally with "
+                                 "\"at\": \"/PLACE\""
+                               : ": there is no call with that id");
+            return false;
+        }
+        need(c, other);
+        return true;
+    }
+    for (size_t i = 0; i < json_array_size(value); i++) {
+        if (!find_needs(g, c, json_array_get(value, i), why))
+            return false;
+    }
+    json_object_foreach((json_t *)(uintptr_t)value, key, member)
+    {
+        if (!find_needs(g, c, member, why))
+            return false;
+    }
+    return true;
+}
+
+/* What is in a result by a JSON pointer (RFC 6901); NULL: nothing. */
+static json_t *point(json_t *value, const char *at)
+{
+    struct buf key = {0};
+
+    while (value && *at == '/') {
+        buf_reset(&key);
+        for (at++; *at && *at != '/'; at++) {
+            bool coded = *at == '~' && (at[1] == '0' || at[1] == '1');
+
+            buf_byte(&key, coded ? (at[1] == '1' ? '/' : '~') : (uint8_t)*at);
+            at += coded;
+        }
+        if (json_is_array(value)) {
+            char *end;
+            unsigned long i = strtoul(buf_cstr(&key), &end, 10);
+
+            value = key.len && !*end ? json_array_get(value, i) : NULL;
+        } else {
+            value = json_object_get(value, buf_cstr(&key));
+        }
+    }
+    buf_deinit(&key);
+    return *at ? NULL : value;
+}
+
+/* The value with results in the place of references; NULL: one has not what is asked of it. */
+static json_t *replace(struct call_graph *g, const json_t *value, struct buf *why)
+{
+    const json_t *id = json_object_get(value, "$result");
+    const char *key;
+    json_t *ret, *member;
+
+    if (is_literal(value))
+        return json_incref(json_object_get(value, "$literal"));
+    if (id) {
+        const char *at = json_string_value(json_object_get(value, "at"));
+
+        ret = point(find(g, id)->result, at ? at : "");
+        if (!ret)
+            buf_printf(why, "the result of %s has no %s", json_string_value(id), at);
+        return json_incref(ret);
+    }
+    if (!json_is_array(value) && !json_is_object(value))
+        return json_incref((json_t *)(uintptr_t)value);
+    ret = json_is_array(value) ? json_array() : json_object();
+    for (size_t i = 0; !why->len && i < json_array_size(value); i++)
+        json_array_append_new(ret, replace(g, json_array_get(value, i), why));
+    json_object_foreach((json_t *)(uintptr_t)value, key, member)
+    {
+        if (!why->len)
+            json_object_set_new_nocheck(ret, key, replace(g, member, why));
+    }
+    return ret;
+}
+
+/* ---- making ---- */
+
+static bool read_call(struct call_graph *g, const json_t *says, struct buf *why)
+{
+    struct call *c = &g->calls[g->count];
+    const char *key;
+    json_t *value;
+
+    *c = (struct call){.id = text_of(json_object_get(says, "id")),
+                       .function = text_of(json_object_get(says, "call")),
+                       .with = json_object_get(says, "with"),
+                       .number = g->count};
+    if (!c->id || !c->function) {
+        buf_printf(why,
+                   "call %zu has no %s: {\"id\": \"tea\", \"call\": \"shop.price\", \"with\": {}}",
+                   g->count + 1, c->id ? "\"call\"" : "\"id\"");
+        return false;
+    }
+    json_object_foreach((json_t *)(uintptr_t)says, key, value)
+    {
+        if (strcmp(key, "id") != 0 && strcmp(key, "call") != 0 && strcmp(key, "with") != 0) {
+            buf_printf(why, "%s: unknown key \"%s\": use id, call and with", c->id, key);
+            return false;
+        }
+    }
+    g->count++;
+    if (TREE_INSERT(call_tree, &g->by_id, c))
+        buf_printf(why, "%s: two calls have this id", c->id);
+    return !why->len;
+}
+
+static void can_be_made(struct call_graph *g, struct call *c)
+{
+    c->next = NULL;
+    *g->last = c;
+    g->last = &c->next;
+}
+
+/* What it waits for and what is never free. */
+static const struct call *blocked_by(const struct call *c)
+{
+    size_t i = 0;
+
+    while (!c->needs.items[i]->missing)
+        i++;
+    return c->needs.items[i];
+}
+
+static void tell_circle(const struct call_graph *g, struct buf *why)
+{
+    const struct call *c = g->calls;
+
+    while (!c->missing)
+        c++;
+    for (size_t i = 0; i < g->count; i++)
+        c = blocked_by(c); /* after so many it is on the circle itself */
+    buf_printf(why, "these wait for each other: %s", c->id);
+    for (const struct call *next = blocked_by(c); next != c; next = blocked_by(next))
+        buf_printf(why, " -> %s", next->id);
+    buf_printf(why, " -> %s", c->id);
+}
+
+/* Makes all of them in thought: who is never free is on a circle, or behind one. */
+static bool has_end(struct call_graph *g, struct buf *why)
+{
+    size_t free = 0;
+
+    for (size_t i = 0; i < g->count; i++) {
+        if (!g->calls[i].missing)
+            can_be_made(g, &g->calls[i]);
+    }
+    for (struct call *c = g->first; c; c = c->next, free++) {
+        for (size_t i = 0; i < c->needed_by.count; i++) {
+            if (--c->needed_by.items[i]->missing == 0)
+                can_be_made(g, c->needed_by.items[i]);
+        }
+    }
+    if (free < g->count) {
+        tell_circle(g, why);
+        return false;
+    }
+    g->first = NULL;
+    g->last = &g->first;
+    for (size_t i = 0; i < g->count; i++) {
+        g->calls[i].missing = g->calls[i].needs.count;
+        if (!g->calls[i].missing)
+            can_be_made(g, &g->calls[i]);
+    }
+    return true;
+}
+
+struct call_graph *call_graph_new(const json_t *request, struct buf *why)
+{
+    const json_t *calls = json_object_get(request, "calls");
+    size_t n = json_array_size(calls);
+    struct call_graph *g = mem_alloc(sizeof(*g));
+
+    *g = (struct call_graph){.request = json_incref((json_t *)(uintptr_t)request),
+                             .calls = mem_alloc((n + 1) * sizeof(*g->calls))};
+    g->last = &g->first;
+    calls = json_object_get(g->request, "calls");
+    if (!n || n > CALL_GRAPH_MAX)
+        buf_printf(why,
+                   "it must have 1 to %u calls: {\"calls\": [{\"id\": \"tea\", \"call\": "
+                   "\"shop.price\"}]}",
+                   CALL_GRAPH_MAX);
+    for (size_t i = 0; !why->len && i < n; i++)
+        read_call(g, json_array_get(calls, i), why);
+    for (size_t i = 0; !why->len && i < n; i++)
+        find_needs(g, &g->calls[i], g->calls[i].with, why);
+    if (!why->len && has_end(g, why))
+        return g;
+    call_graph_free(g);
+    return NULL;
+}
+
+void call_graph_free(struct call_graph *g)
+{
+    for (size_t i = 0; g && i < g->count; i++) {
+        struct call *c = &g->calls[i];
+
+        json_decref(c->arguments);
+        json_decref(c->result);
+        mem_free(c->needs.items);
+        mem_free(c->needed_by.items);
+        mem_free(c->why);
+    }
+    if (!g)
+        return;
+    json_decref(g->request);
+    mem_free(g->calls);
+    mem_free(g);
+}
+
+/* ---- going on ---- */
+
+/* Those that wait for it, directly or not, have nothing to wait for any more. */
+static void skip(struct call_graph *g, const struct call *c)
+{
+    for (size_t i = 0; i < c->needed_by.count; i++) {
+        struct call *other = c->needed_by.items[i];
+        struct buf why = {0};
+
+        if (other->state != WAITS)
+            continue;
+        buf_printf(&why, "%s %s", c->id, c->state == FAILED ? "failed" : "was skipped");
+        other->state = SKIPPED;
+        other->why = mem_str(buf_cstr(&why));
+        g->ended++;
+        buf_deinit(&why);
+        skip(g, other);
+    }
+}
+
+bool call_graph_next(struct call_graph *g, struct call_step *ret)
+{
+    while (g->first) {
+        struct call *c = g->first;
+        struct buf why = {0};
+
+        g->first = c->next;
+        if (!g->first)
+            g->last = &g->first;
+        c->state = MADE;
+        c->arguments = c->with ? replace(g, c->with, &why) : json_object();
+        if (why.len)
+            call_graph_failed(g, c->number, buf_cstr(&why));
+        bool good = !why.len;
+
+        buf_deinit(&why);
+        for (size_t i = 0; good && i < c->needs.count; i++)
+            c->needs.items[i]->taken = true;
+        *ret = (struct call_step){c->number, c->function, c->arguments};
+        if (good)
+            return true;
+    }
+    return false;
+}
+
+void call_graph_done(struct call_graph *g, size_t number, json_t *result)
+{
+    struct call *c = &g->calls[number];
+
+    c->state = DONE;
+    c->result = result;
+    g->ended++;
+    for (size_t i = 0; i < c->needed_by.count; i++) {
+        struct call *other = c->needed_by.items[i];
+
+        if (--other->missing == 0 && other->state == WAITS)
+            can_be_made(g, other);
+    }
+}
+
+void call_graph_failed(struct call_graph *g, size_t number, const char *why)
+{
+    struct call *c = &g->calls[number];
+
+    c->state = FAILED;
+    c->why = mem_str(why);
+    g->ended++;
+    skip(g, c);
+}
+
+bool call_graph_ended(const struct call_graph *g)
+{
+    return g->ended == g->count;
+}
+
+json_t *call_graph_answer(const struct call_graph *g)
+{
+    json_t *results = json_object(), *failed = json_object(), *skipped = json_object();
+
+    for (size_t i = 0; i < g->count; i++) {
+        const struct call *c = &g->calls[i];
+
+        if (c->state == DONE && !c->taken)
+            json_object_set(results, c->id, c->result);
+        else if (c->state == FAILED || c->state == SKIPPED)
+            json_object_set_new(c->state == FAILED ? failed : skipped, c->id, json_string(c->why));
+    }
+    json_t *ret = json_pack("{s:o}", "results", results);
+
+    if (json_object_size(failed))
+        json_object_set(ret, "failed", failed);
+    if (json_object_size(skipped))
+        json_object_set(ret, "skipped", skipped);
+    json_decref(failed);
+    json_decref(skipped);
+    return ret;
+}

@@ -1,0 +1,198 @@
+/* caller_call_many(): calls that depend on each other's results. */
+#include "addons/bus/rpc/call_cache.h"
+#include "addons/bus/rpc/call_graph.h"
+#include "addons/bus/rpc/daemon/bus_caller.h"
+#include "lib/base/mem.h"
+#include "lib/jsonschema/json_exact.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#define CACHE_BYTES (16u << 20) /* of what one request asks for twice */
+
+struct many {
+    struct caller *c;
+    struct call_graph *graph;
+    struct call_step steps[CALL_GRAPH_MAX]; /* by number: what was asked */
+    struct call_watch watches[CALL_GRAPH_MAX];
+    kith_time looked_us;
+    size_t waiting;
+};
+
+static void post_step(struct many *m, const struct call_step *s)
+{
+    struct buf text = {0};
+
+    json_exact_write(&text, s->arguments, JSON_COMPACT);
+    call_watch_sent(&m->watches[s->number], caller_may_repeat(m->c, s->function), clock_now_us());
+    caller_post(m->c, s->function, buf_cstr(&text), m->c->tokens + s->number + 1);
+    buf_deinit(&text);
+}
+
+static void take_result(struct many *m, const struct call_step *s, struct bytes text)
+{
+    json_t *result = json_exact_read(text, 0, /* error= */ NULL);
+
+    if (result)
+        call_graph_done(m->graph, s->number, result);
+    else
+        call_graph_failed(m->graph, s->number, "its result is not JSON");
+}
+
+/* Makes it, unless it cannot be right, or its result is known already. */
+static void make(struct many *m, const struct call_step *s)
+{
+    struct known_function *known = function_book_find(&m->c->book, bytes_str(s->function));
+    struct bytes result = {0};
+    struct buf why = {0};
+
+    if (!m->c->bus.nats) {
+        call_graph_failed(m->graph, s->number, "no server of the message bus can be reached");
+    } else if (known && !function_takes(known, s->arguments, &why)) {
+        call_graph_failed(m->graph, s->number, buf_cstr(&why));
+    } else if (known && known->spec.pure &&
+               (result = call_cache_get(m->c->cache, s->function,
+                                        (const char *)known->spec.version.data, s->arguments))
+                   .len) {
+        take_result(m, s, result);
+    } else {
+        m->steps[s->number] = *s;
+        m->watches[s->number] = (struct call_watch){0};
+        m->waiting++;
+        post_step(m, s);
+    }
+    buf_deinit(&why);
+}
+
+static void take(struct many *m, const struct call_step *s, const struct nats_frame *f)
+{
+    const struct known_function *known = function_book_find(&m->c->book, bytes_str(s->function));
+    struct buf why = {0};
+
+    m->waiting--;
+    if (caller_is_refused(m->c, s->function, f, &why)) {
+        call_graph_failed(m->graph, s->number, buf_cstr(&why));
+    } else {
+        if (known && known->spec.pure)
+            call_cache_put(m->c->cache, s->function, (const char *)known->spec.version.data,
+                           s->arguments, f->payload);
+        take_result(m, s, f->payload);
+    }
+    m->steps[s->number].function = NULL;
+    buf_deinit(&why);
+}
+
+/* None of those that are out will be answered. */
+static void give_up(struct many *m, const char *why)
+{
+    for (size_t i = 0; i < CALL_GRAPH_MAX; i++) {
+        if (m->steps[i].function)
+            call_graph_failed(m->graph, i, why);
+        m->steps[i].function = NULL;
+    }
+    m->waiting = 0;
+}
+
+/* Calls that count as lost are made again where that does no harm; else they have failed. */
+static void repeat_lost(struct many *m, kith_time now_us, const char *why)
+{
+    m->looked_us = now_us;
+    for (size_t i = 0; i < CALL_GRAPH_MAX; i++) {
+        struct call_step *s = &m->steps[i];
+
+        if (!s->function || now_us < m->watches[i].lost_us)
+            continue;
+        if (caller_may_repeat(m->c, s->function)) {
+            post_step(m, s);
+            continue;
+        }
+        call_graph_failed(m->graph, i, why);
+        s->function = NULL;
+        m->waiting--;
+    }
+}
+
+static void take_frame(struct many *m, const struct nats_frame *f, kith_time now_us)
+{
+    uint64_t token;
+    bool answers = nats_token(m->c->bus.nats, f, &token);
+
+    if ((!answers && !caller_is_sign(m->c->bus.nats, f, &token)) || token <= m->c->tokens ||
+        token > m->c->tokens + CALL_GRAPH_MAX || !m->steps[token - m->c->tokens - 1].function)
+        return;
+    size_t i = token - m->c->tokens - 1;
+
+    if (!answers)
+        call_watch_heard(&m->watches[i], now_us);
+    else if (caller_is_early(m->c, m->steps[i].function, f))
+        call_watch_early(&m->watches[i], now_us);
+    else
+        take(m, &m->steps[i], f);
+}
+
+/* The caller's own server is lost, and with it the answers to all calls that are out. */
+static void move(struct many *m)
+{
+    if (clock_now_us() >= m->c->until_us || caller_move(m->c)) {
+        give_up(m, "the connection to the message bus was lost; the call may have completed");
+        return;
+    }
+    for (size_t i = 0; i < CALL_GRAPH_MAX; i++)
+        m->watches[i] = (struct call_watch){0};
+    repeat_lost(m, clock_now_us(),
+                "its server of the message bus was lost; the call may have completed");
+}
+
+static void run(struct many *m)
+{
+    struct call_step s;
+    struct nats_frame f;
+
+    m->looked_us = clock_now_us();
+    for (;;) {
+        while (call_graph_next(m->graph, &s))
+            make(m, &s);
+        if (!m->waiting)
+            return;
+        int r =
+            nats_next(m->c->bus.nats, &f, kith_time_min(m->c->until_us, m->looked_us + KITH_SEC));
+        kith_time now_us = clock_now_us();
+
+        if (r == NATS_LOST)
+            move(m);
+        else if (r == NATS_LATE && now_us >= m->c->until_us)
+            give_up(m, "no answer in time");
+        else if (r == 0)
+            take_frame(m, &f, now_us);
+        if (now_us - m->looked_us >= KITH_SEC)
+            repeat_lost(m, now_us, CALLER_GONE);
+    }
+}
+
+int caller_call_many(struct caller *c, const json_t *request, json_t **ret)
+{
+    struct buf why = {0};
+
+    if (!c->bus.nats || bus_need_calls(&c->bus, request))
+        return KITH_FAILED;
+    struct call_graph *graph = call_graph_new(request, &why);
+
+    if (!graph) {
+        int status = kith_misused("%s", buf_cstr(&why));
+
+        buf_deinit(&why);
+        return status;
+    }
+    struct many *m = mem_alloc(sizeof(*m)); /* too large for the stack */
+
+    m->c = c;
+    m->graph = graph;
+    if (!c->cache)
+        c->cache = call_cache_new(CACHE_BYTES);
+    run(m);
+    c->tokens += CALL_GRAPH_MAX; /* a late response must not match a call of the next request */
+    *ret = call_graph_answer(graph);
+    call_graph_free(graph);
+    mem_free(m);
+    return KITH_DONE;
+}

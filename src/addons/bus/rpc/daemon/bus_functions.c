@@ -1,0 +1,88 @@
+/* Finds the functions that can be called: those that services declare, and those that respond on the message bus. */
+#include "addons/bus/nats/bus_link.h"
+#include "addons/bus/rpc/function_book.h"
+
+#include <string.h>
+
+#define INFO_US (200 * KITH_MS) /* micro services answer within */
+
+static bool bus_runs(struct connection *conn)
+{
+    struct ask a = connection_try(conn, WIRE_GET_BUS, &(struct get_bus){0}, ASK_TIMEOUT_MS);
+    const struct bus *says = a.answer;
+
+    return a.result == KITH_CLIENT_OK && a.kind == WIRE_BUS && says->servers_n &&
+           (!says->holder || bus_may(&(struct bus_link){.conn = conn, .holder.is = true},
+                                     ACCESS_RIGHT_RUN, authority_all(OBJECT_KIND_ANY)));
+}
+
+static void add_declared(struct connection *conn, struct function_book *ret)
+{
+    struct ask a = connection_try(conn, WIRE_GET_SERVICES,
+                                  &(struct get_services){.functions = true}, ASK_TIMEOUT_MS);
+    const struct services *all =
+        a.result == KITH_CLIENT_OK && a.kind == WIRE_SERVICES ? a.answer : NULL;
+
+    for (uint32_t i = 0; all && i < all->services_n; i++) {
+        for (uint32_t j = 0; j < all->services[i].functions_n; j++)
+            function_book_add(ret, all->services[i].name, &all->services[i].functions[j]);
+    }
+}
+
+static struct bytes text_of(const json_t *object, const char *name)
+{
+    const char *text = json_string_value(json_object_get(object, name));
+
+    return bytes_str(text ? text : "");
+}
+
+/* What a micro service of NATS says of itself; what its metadata have not is not known. */
+static void add_found(struct function_book *ret, struct bytes text)
+{
+    json_t *info = json_loadb((const char *)text.data, text.len, 0, NULL);
+    const json_t *endpoints = json_object_get(info, "endpoints"), *e;
+    size_t i;
+
+    json_array_foreach(endpoints, i, e)
+    {
+        const json_t *meta = json_object_get(e, "metadata");
+        struct bytes effect = text_of(meta, "effect"), version = text_of(meta, "version"),
+                     about = text_of(meta, "about");
+        struct function_spec f = {.name = text_of(e, "subject"),
+                                  .version = version.len ? version : text_of(info, "version"),
+                                  .about = about.len ? about : text_of(info, "description"),
+                                  .input = text_of(meta, "input"),
+                                  .output = text_of(meta, "output"),
+                                  .pure = bytes_equal_str(effect, "pure"),
+                                  .idempotent = bytes_equal_str(effect, "idempotent")};
+
+        if (f.name.len && !function_book_find(ret, f.name))
+            function_book_add(ret, text_of(info, "name"), &f);
+    }
+    json_decref(info);
+}
+
+void bus_learn_functions(struct connection *conn, struct bus_link *b, struct function_book *ret)
+{
+    struct nats_frame f;
+
+    add_declared(conn, ret);
+    if (!b)
+        return;
+    kith_time until_us = clock_now_us() + INFO_US;
+
+    nats_post(b->nats, (struct nats_message){.subject = bytes_str("$SRV.INFO")}, 1);
+    while (nats_next(b->nats, &f, until_us) == 0)
+        add_found(ret, f.payload);
+}
+
+int bus_find_functions(struct connection *conn, struct function_book *ret)
+{
+    struct bus_link b = {0};
+    int status = bus_runs(conn) ? bus_open(&b, conn) : KITH_DONE;
+
+    if (status == KITH_DONE)
+        bus_learn_functions(conn, b.nats ? &b : NULL, ret);
+    bus_close(&b);
+    return status;
+}

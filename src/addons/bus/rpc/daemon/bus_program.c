@@ -1,0 +1,159 @@
+#include "addons/bus/rpc/daemon/bus_program.h"
+
+#include "lib/os/spawn.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/pidfd.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define SAID_MAX 4096u /* of what it complains, the end */
+
+static void close_it(int *fd)
+{
+    if (*fd >= 0)
+        close(*fd);
+    *fd = -1;
+}
+
+static int spawn(struct program *p, char *const *argv, char *const *env, const int *theirs)
+{
+    return spawn_start(&p->pid, &(struct spawn_plan){.argv = SPAWN_ARGV(argv),
+                                                     .env = env,
+                                                     .fds = {theirs[0], theirs[1], theirs[2]},
+                                                     .fds_n = 3,
+                                                     .sets_mask = true,
+                                                     .defaults = SPAWN_SIGNAL(SIGPIPE),
+                                                     .group = SPAWN_OWN_GROUP});
+}
+
+int program_start(struct program *p, char *const *argv, char *const *env, struct bytes input)
+{
+    int pipes[3][2] = {{-1, -1}, {-1, -1}, {-1, -1}}, r = 0;
+
+    *p = (struct program){.ended = -1, .in = -1, .out = -1, .err = -1};
+    for (int i = 0; r == 0 && i < 3; i++)
+        r = pipe2(pipes[i], O_CLOEXEC) ? errno : 0;
+    if (r == 0)
+        r = spawn(p, argv, env, (const int[]){pipes[0][0], pipes[1][1], pipes[2][1]});
+    close_it(&pipes[0][0]);
+    close_it(&pipes[1][1]);
+    close_it(&pipes[2][1]);
+    p->in = pipes[0][1];
+    p->out = pipes[1][0];
+    p->err = pipes[2][0];
+    if (r) {
+        program_deinit(p);
+        return r;
+    }
+    fcntl(p->in, F_SETFL, O_NONBLOCK);
+    fcntl(p->out, F_SETFL, O_NONBLOCK);
+    fcntl(p->err, F_SETFL, O_NONBLOCK);
+    p->ended = pidfd_open(p->pid, 0);
+    buf_append(&p->input, input.data, input.len);
+    return 0;
+}
+
+size_t program_polls(const struct program *p, struct pollfd *ret)
+{
+    const struct pollfd all[] = {
+        {p->ended, POLLIN, 0}, {p->in, POLLOUT, 0}, {p->out, POLLIN, 0}, {p->err, POLLIN, 0}};
+    size_t n = 0;
+
+    for (size_t i = 0; i < PROGRAM_POLLS; i++) {
+        if (all[i].fd >= 0)
+            ret[n++] = all[i];
+    }
+    return n;
+}
+
+static void feed(struct program *p)
+{
+    while (p->in >= 0 && p->written < p->input.len) {
+        ssize_t n = write(p->in, p->input.data + p->written, p->input.len - p->written);
+
+        if (n < 0 && (errno == EAGAIN || errno == EINTR))
+            return;
+        if (n < 0)
+            break; /* it does not want it */
+        p->written += (size_t)n;
+    }
+    close_it(&p->in);
+}
+
+/* All that there is now. What is over `most` is dropped at the front, where `newest`, else it ends it. */
+static void take(struct program *p, int *fd, struct buf *to, size_t most, bool newest)
+{
+    while (*fd >= 0) {
+        buf_reserve(to, 65536);
+        ssize_t n = read(*fd, to->data + to->len, 65536);
+
+        if (n < 0 && (errno == EAGAIN || errno == EINTR))
+            return;
+        if (n <= 0) {
+            close_it(fd);
+            return;
+        }
+        to->len += (size_t)n;
+        if (to->len > most && newest) {
+            memmove(to->data, to->data + to->len - most, most);
+            to->len = most;
+        } else if (to->len > most) {
+            program_kill(p);
+            close_it(fd);
+        }
+    }
+}
+
+bool program_go_on(struct program *p, int *status)
+{
+    siginfo_t info = {0};
+    bool over = waitid(P_PID, (id_t)p->pid, &info, WEXITED | WNOHANG | WNOWAIT) == 0 && info.si_pid;
+
+    if (over) {
+        kill(-p->pid, SIGKILL); /* what it has left running: its number is nobody else's yet */
+        waitpid(p->pid, status, 0);
+    } else {
+        feed(p);
+    }
+    take(p, &p->out, &p->output, PROGRAM_OUTPUT_MAX, /* newest= */ false);
+    take(p, &p->err, &p->said, SAID_MAX, /* newest= */ true);
+    return over;
+}
+
+void program_kill(struct program *p)
+{
+    kill(-p->pid, SIGKILL);
+}
+
+void program_deinit(struct program *p)
+{
+    close_it(&p->ended);
+    close_it(&p->in);
+    close_it(&p->out);
+    close_it(&p->err);
+    buf_deinit(&p->input);
+    buf_deinit(&p->output);
+    buf_deinit(&p->said);
+}
+
+void program_why(const struct program *p, int status, struct buf *out)
+{
+    size_t end = p->said.len, begin;
+
+    while (end && p->said.data[end - 1] <= ' ')
+        end--;
+    for (begin = end; begin && p->said.data[begin - 1] != '\n';)
+        begin--;
+    if (p->output.len > PROGRAM_OUTPUT_MAX)
+        buf_printf(out, "its result is longer than %u KiB", PROGRAM_OUTPUT_MAX / 1024);
+    else if (end > begin)
+        buf_append(out, p->said.data + begin, end - begin);
+    else if (WIFSIGNALED(status))
+        buf_printf(out, "it was killed by signal %d", WTERMSIG(status));
+    else
+        buf_printf(out, "it exited with status %d and no output", WEXITSTATUS(status));
+}

@@ -1,0 +1,224 @@
+#include "addons/bus/rpc/function_book.h"
+
+#include "lib/base/mem.h"
+#include "lib/jsonschema/json_exact.h"
+#include "lib/jsonschema/schema_change.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+void function_book_deinit(struct function_book *b)
+{
+    for (size_t i = 0; i < b->count; i++) {
+        json_schema_free(b->all[i]->input);
+        json_schema_free(b->all[i]->output);
+    }
+    mem_free(b->all);
+    arena_deinit(&b->mem);
+    *b = (struct function_book){0};
+}
+
+/* With a NUL behind it. */
+static struct bytes kept(struct arena *mem, struct bytes text)
+{
+    return bytes_of(arena_str(mem, text), text.len);
+}
+
+void function_book_add(struct function_book *b, struct bytes service,
+                       const struct function_spec *spec)
+{
+    struct known_function *f = arena_alloc(&b->mem, sizeof(*f));
+
+    f->service = kept(&b->mem, service);
+    f->spec = (struct function_spec){.name = kept(&b->mem, spec->name),
+                                     .version = kept(&b->mem, spec->version),
+                                     .about = kept(&b->mem, spec->about),
+                                     .input = kept(&b->mem, spec->input),
+                                     .output = kept(&b->mem, spec->output),
+                                     .pure = spec->pure,
+                                     .idempotent = spec->idempotent};
+    b->all = mem_grow(b->all, b->count + 1, sizeof(struct known_function *));
+    b->all[b->count++] = f;
+}
+
+static struct bytes text_of(struct arena *mem, const json_t *f, const char *name)
+{
+    const char *text = json_string_value(json_object_get(f, name));
+
+    return text ? arena_bytes(mem, bytes_str(text)) : (struct bytes){0};
+}
+
+static struct bytes json_of(struct arena *mem, const json_t *value)
+{
+    char *text = value ? json_dumps(value, JSON_ENCODE_ANY) : NULL;
+    struct bytes ret = text ? arena_bytes(mem, bytes_str(text)) : (struct bytes){0};
+
+    free(text);
+    return ret;
+}
+
+bool function_book_read(struct function_book *b, struct bytes text, const char **service)
+{
+    json_t *all = json_loadb((const char *)text.data, text.len, 0, NULL);
+    const json_t *list = json_object_get(all, "functions"), *f;
+    const char *name = json_string_value(json_object_get(all, "service"));
+    size_t i;
+
+    if (name)
+        *service = arena_str(&b->mem, bytes_str(name));
+    json_array_foreach(list, i, f)
+    {
+        struct function_spec spec = {.name = text_of(&b->mem, f, "name"),
+                                     .version = text_of(&b->mem, f, "version"),
+                                     .about = text_of(&b->mem, f, "about"),
+                                     .input = json_of(&b->mem, json_object_get(f, "input")),
+                                     .output = json_of(&b->mem, json_object_get(f, "output")),
+                                     .pure = json_is_true(json_object_get(f, "pure")),
+                                     .idempotent = json_is_true(json_object_get(f, "idempotent"))};
+
+        function_book_add(b, bytes_str(name ? name : ""), &spec);
+        b->all[b->count - 1]->by_program = json_is_true(json_object_get(f, "program"));
+    }
+    json_decref(all);
+    return name && b->count;
+}
+
+struct known_function *function_book_find(const struct function_book *b, struct bytes name)
+{
+    for (size_t i = 0; i < b->count; i++) {
+        if (bytes_equal(b->all[i]->spec.name, name))
+            return b->all[i];
+    }
+    return NULL;
+}
+
+/* ---- schemas ---- */
+
+static struct json_schema *schema_of(struct bytes text, struct buf *why)
+{
+    json_t *json = json_loadb((const char *)text.data, text.len, JSON_DECODE_ANY, NULL);
+    struct json_schema *ret = json ? json_schema_new(json, JSON_SCHEMA_2020_12, why) : NULL;
+
+    if (!json)
+        buf_str(why, "its schema is not JSON");
+    json_decref(json);
+    return ret;
+}
+
+static bool allows(struct json_schema **schema, struct bytes text, const json_t *value,
+                   struct buf *why)
+{
+    if (!text.len)
+        return true;
+    if (!*schema)
+        *schema = schema_of(text, why);
+    json_t *plain = json_exact_approximate(value);
+    bool allowed = *schema && json_schema_takes(*schema, plain, why);
+
+    json_decref(plain);
+    return allowed;
+}
+
+bool function_may_repeat(const struct known_function *f)
+{
+    return f && (f->spec.pure || f->spec.idempotent);
+}
+
+bool function_takes(struct known_function *f, const json_t *arguments, struct buf *why)
+{
+    return allows(&f->input, f->spec.input, arguments, why);
+}
+
+bool function_gives(struct known_function *f, const json_t *result, struct buf *why)
+{
+    return allows(&f->output, f->spec.output, result, why);
+}
+
+/* Whether `wide` allows all that `narrow` does. */
+static bool covers(struct bytes wide, struct bytes narrow, struct buf *why)
+{
+    struct buf unsure = {0};
+    struct json_schema *from = schema_of(narrow.len ? narrow : bytes_str("true"), &unsure);
+    struct json_schema *to = schema_of(wide.len ? wide : bytes_str("true"), &unsure);
+    bool ret = !from || !to || schema_change(from, to, &unsure) != SCHEMA_REFUSES;
+
+    if (!ret)
+        buf_str(why, buf_cstr(&unsure));
+    json_schema_free(from);
+    json_schema_free(to);
+    buf_deinit(&unsure);
+    return ret;
+}
+
+bool function_goes_on(const struct function_spec *old, const struct function_spec *next,
+                      struct buf *why)
+{
+    if (!covers(next->input, old->input, why))
+        return false;
+    if (covers(old->output, next->output, why))
+        return true;
+    struct buf own = {0};
+
+    buf_printf(&own, "a result that existing callers do not expect: %s", buf_cstr(why));
+    buf_reset(why);
+    buf_str(why, buf_cstr(&own));
+    buf_deinit(&own);
+    return false;
+}
+
+/* ---- OpenAPI ---- */
+
+/* References in a schema are about itself, wherever it stands: with an id of its own they stay so. */
+static json_t *schema_for(const struct known_function *f, struct bytes text, const char *what)
+{
+    json_t *ret = text.len ? json_exact_read(text, 0, /* error= */ NULL) : json_true();
+
+    if (json_is_object(ret) && !json_object_get(ret, "$id") &&
+        memmem(text.data, text.len, "$ref", 4))
+        json_object_set_new(ret, "$id",
+                            json_sprintf("urn:kith:" BYTES_FMT ":" BYTES_FMT ":%s",
+                                         BYTES_ARG(f->spec.name), BYTES_ARG(f->spec.version),
+                                         what));
+    return ret;
+}
+
+static json_t *content(json_t *schema)
+{
+    return json_pack("{s:{s:o}}", "application/json", "schema", schema);
+}
+
+static json_t *operation(const struct known_function *f)
+{
+    const struct function_spec *s = &f->spec;
+    const char *effect = s->pure ? "pure" : s->idempotent ? "idempotent" : "once";
+
+    return json_pack(
+        "{s:s%, s:s%, s:[s%], s:s%, s:s, s:{s:b, s:o}, s:{s:{s:s, s:o}, s:{s:s}, s:{s:s}, s:{s:s}, s:{s:s}}}",
+        "operationId", s->name.data, s->name.len, "summary",
+        s->about.len ? (const char *)s->about.data : "", s->about.len, "tags", f->service.data,
+        f->service.len, "x-kith-version", s->version.data, s->version.len, "x-kith-effect", effect,
+        "requestBody", "required", 1, "content", content(schema_for(f, s->input, "input")),
+        "responses", "200", "description", "its result", "content",
+        content(schema_for(f, s->output, "output")), "400", "description",
+        "the arguments do not match the schema", "500", "description", "it failed", "503",
+        "description", "no instance serves it now", "504", "description", "it timed out");
+}
+
+json_t *function_book_openapi(const struct function_book *b)
+{
+    json_t *paths = json_object();
+
+    for (size_t i = 0; i < b->count; i++) {
+        struct buf path = {0};
+
+        buf_printf(&path, "/" BYTES_FMT, BYTES_ARG(b->all[i]->spec.name));
+        json_object_set_new(paths, buf_cstr(&path),
+                            json_pack("{s:o}", "post", operation(b->all[i])));
+        buf_deinit(&path);
+    }
+    return json_pack(
+        "{s:s, s:{s:s, s:s, s:s}, s:o}", "openapi", "3.1.0", "info", "title",
+        "Functions of this cluster", "version", "1", "description",
+        "Each path is a subject of the message bus, where a request with the body is answered.",
+        "paths", paths);
+}

@@ -1,0 +1,36 @@
+#ifndef KITH_BUS_RULE_FILE_H
+#define KITH_BUS_RULE_FILE_H
+/*
+ * Stream rules, one for each YAML document:
+ *
+ *     rule: unpaid
+ *     from: shop.order.>                  a subject, or a list of up to 8
+ *     key: order.id
+ *     pattern: {first: kind == "placed", without: kind == "paid", within: 15m}
+ *     late: {allow: 30s, to: shop.late, ahead: 1m}
+ *     idle: 10s
+ *     to: shop.unpaid
+ *
+ * Further keys: where, time, set or make, window (10s, {size: 10s, every: 2s} or {gap: 30s}), top, join, once, state,
+ * bucket, having, route, call (a subject that receives a request; the reply goes to `to`) and do (a command of `kith`).
+ * addons/bus/rules/rule.h says what each means.
+ */
+#include "addons/bus/rules/rule.h"
+#include "formats/spec/errors.h"
+
+#define RULE_FILE_MAX 64 /* rules of one text */
+
+struct rule_spec {
+    struct bytes name;
+    const struct bytes *from;
+    uint32_t from_n;
+    struct bytes bucket; /* of `state`: where each key has its own, for all to read */
+    struct rule_text text;
+    struct bytes source; /* its document */
+};
+
+/* How many there are, in `mem`. 0, or SPEC_BAD: the errors say why; what is right has been tried by rule_prepare(). */
+int rule_file_read(const struct rule_spec **ret, size_t *ret_n, struct bytes text,
+                   struct arena *mem, struct spec_errors *errors);
+
+#endif

@@ -1,0 +1,267 @@
+/*
+ * What rules want done in the cluster: messages like ["scale", "shop", "3"] in a queue that only operators and the
+ * service BUS_RULE_HELPER can fill, since its subject begins with $. The service BUS_RULE_DO_HELPER does them, by
+ * the peer of its host: it opens the peer's socket as root, and then is nobody.
+ *
+ * A change has an id that follows from its message, so that one done twice is done once. An alert is a figure,
+ * instance/RULE/rule/requests, of which alert rules say what it means.
+ */
+#include "addons/bus/rules/daemon/bus_rule.h"
+#include "core/wire/gen/client.h"
+#include "core/wire/gen/history.h"
+#include "core/wire/gen/topic.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define STREAM     BUS_RULE_DO_QUEUE
+#define TRIES      5
+#define WAITS_S    5 /* for the next one, so that figures are told in time */
+#define FIGURES    32
+#define FIGURE_US  (10 * KITH_SEC)
+#define FIGURE_AGE 30 /* times that one is told of which there was nothing new */
+
+#define TEXT(s)                                                                                    \
+    {                                                                                              \
+        (const uint8_t *)(s), sizeof(s) - 1                                                        \
+    }
+
+/* ---- the queue ---- */
+
+static int create_queue(struct bus_link *b)
+{
+    int status = bus_do(b, "STREAM.CREATE", STREAM,
+                        json_pack("{s:s, s:[s], s:s, s:s, s:i}", "name", STREAM, "subjects",
+                                  BUS_RULE_DO ".>", "retention", "workqueue", "storage", "file",
+                                  "num_replicas", bus_replicas(b)));
+
+    return status
+               ? status
+               : bus_do(b, "CONSUMER.DURABLE.CREATE", STREAM "." BUS_WORKERS,
+                        json_pack("{s:s, s:{s:s, s:s, s:I, s:i}}", "stream_name", STREAM, "config",
+                                  "durable_name", BUS_WORKERS, "ack_policy", "explicit", "ack_wait",
+                                  (json_int_t)30000000000, "max_deliver", TRIES));
+}
+
+int bus_rule_do_prepare(struct bus_link *b)
+{
+    static const struct pair env[] = {{TEXT("KITH_MESSAGES"), TEXT(".")},
+                                      {TEXT("KITH_MESSAGES_NAME"), TEXT(BUS_RULE_DO_HELPER)}};
+    static const struct bytes streams[] = {TEXT(STREAM)};
+    struct bytes argv[] = {{0}, TEXT("rule"), TEXT("do")};
+    struct bus_refusal refusal;
+    json_t *there = bus_try(b, "STREAM.INFO." STREAM, NULL, &refusal);
+    int status = there ? KITH_DONE : create_queue(b);
+
+    json_decref(there);
+    if (status == KITH_DONE)
+        status = bus_dead_prepare(b); /* what cannot be done is a dead letter */
+    if (status || bus_has_service(b->conn, BUS_RULE_DO_HELPER))
+        return status;
+    return bus_run_own(
+        b->conn,
+        &(struct service_spec){.name = bytes_str(BUS_RULE_DO_HELPER),
+                               .user = bytes_str("root"),
+                               .env = env,
+                               .env_n = 2,
+                               .bus = {.uses = true, .streams = streams, .streams_n = 1}},
+        argv, 3);
+}
+
+/* ---- alerts ---- */
+
+struct control_metrics {
+    struct {
+        char rule[64];
+        uint64_t n; /* since it was told */
+        unsigned quiet;
+    } of[FIGURES];
+    kith_time told_us;
+};
+
+static int count_alert(struct control_metrics *f, struct bytes rule)
+{
+    size_t free = FIGURES;
+
+    for (size_t i = 0; i < FIGURES; i++) {
+        if (bytes_equal_str(rule, f->of[i].rule)) {
+            f->of[i].n++;
+            return KITH_DONE;
+        }
+        free = f->of[i].rule[0] ? free : i;
+    }
+    if (free == FIGURES)
+        return kith_failed("more than %d rules raise alerts: " BYTES_FMT " is skipped", FIGURES,
+                           BYTES_ARG(rule));
+    snprintf(f->of[free].rule, sizeof(f->of[free].rule), BYTES_FMT, BYTES_ARG(rule));
+    f->of[free].n = 1;
+    f->told_us = 0; /* at once */
+    return KITH_DONE;
+}
+
+static void tell_figures(struct connection *conn, struct control_metrics *f)
+{
+    if (clock_now_us() - f->told_us < FIGURE_US)
+        return;
+    f->told_us = clock_now_us();
+    for (size_t i = 0; i < FIGURES; i++) {
+        struct give_figures request = {.service = bytes_str(f->of[i].rule),
+                                       .instance = bytes_str("rule"),
+                                       .requests = f->of[i].n};
+
+        if (!f->of[i].rule[0])
+            continue;
+        connection_try(conn, WIRE_GIVE_FIGURES, &request, ASK_TIMEOUT_MS);
+        f->of[i].quiet = f->of[i].n ? 0 : f->of[i].quiet + 1;
+        f->of[i].n = 0;
+        if (f->of[i].quiet == FIGURE_AGE)
+            f->of[i].rule[0] = 0;
+    }
+}
+
+/* ---- commands ---- */
+
+static struct ulid id_of(const struct nats_delivery *d)
+{
+    struct ulid ret = {0};
+
+    for (int i = 0; i < 6; i++)
+        ret.b[i] = (uint8_t)(d->at_ms >> (40 - 8 * i));
+    for (int i = 0; i < 8; i++)
+        ret.b[8 + i] = (uint8_t)(d->seq >> (56 - 8 * i));
+    return ret;
+}
+
+static int change(struct connection *conn, enum command_kind kind, const json_t *words,
+                  const struct nats_delivery *d, const char *rule)
+{
+    struct change request = {.id = id_of(d),
+                             .kind = kind,
+                             .why = bytes_str(arena_printf(conn->mem, "the rule %s", rule))};
+    const char *service = json_string_value(json_array_get(words, 1)),
+               *count = json_string_value(json_array_get(words, 2));
+    uint64_t n = 0;
+    int status = KITH_DONE;
+
+    if (!service || (kind == COMMAND_KIND_SCALE &&
+                     (!count || !nats_number_read(&n, bytes_str(count)) || n > UINT32_MAX)))
+        return kith_failed("%s: needs a service%s", rule,
+                           kind == COMMAND_KIND_SCALE ? " and an integer" : "");
+    request.service = bytes_str(service);
+    request.count = (uint32_t)n;
+    connection_request(conn, WIRE_CHANGE, &request, WIRE_CHANGED, &status);
+    return status;
+}
+
+static int publish(struct connection *conn, const json_t *words)
+{
+    const char *topic = json_string_value(json_array_get(words, 1)),
+               *text = json_string_value(json_array_get(words, 2));
+    struct bytes payload = bytes_str(text ? text : "");
+    int status = KITH_DONE;
+
+    if (!topic)
+        return kith_failed("publish: needs a topic");
+    connection_request(
+        conn, WIRE_PUBLISH,
+        &(struct publish){.topic = bytes_str(topic), .payloads = &payload, .payloads_n = 1},
+        WIRE_PUBLISHED, &status);
+    return status;
+}
+
+static int run_job(struct connection *conn, const json_t *words)
+{
+    const char *service = json_string_value(json_array_get(words, 1));
+    int status = KITH_DONE;
+
+    if (!service)
+        return kith_failed("run: needs a service");
+    connection_request(conn, WIRE_RUN_JOB, &(struct run_job){bytes_str(service)}, WIRE_JOB_BEGUN,
+                       &status);
+    return status;
+}
+
+static int obey(struct connection *conn, struct control_metrics *figures,
+                const struct nats_frame *f, const struct nats_delivery *d)
+{
+    static const struct {
+        const char *verb;
+        enum command_kind kind;
+    } changes[] = {{"scale", COMMAND_KIND_SCALE},
+                   {"start", COMMAND_KIND_START},
+                   {"stop", COMMAND_KIND_STOP},
+                   {"restart", COMMAND_KIND_RESTART}};
+    size_t before = strlen(BUS_RULE_DO ".");
+    struct bytes rule = bytes_of(f->subject.data + before, f->subject.len - before);
+    json_t *words = json_loadb((const char *)f->payload.data, f->payload.len, 0, NULL);
+    const char *verb = json_string_value(json_array_get(words, 0));
+    int status = KITH_FAILED;
+
+    for (size_t i = 0; verb && i < sizeof(changes) / sizeof(*changes); i++) {
+        if (strcmp(verb, changes[i].verb) == 0)
+            status = change(conn, changes[i].kind, words, d, arena_str(conn->mem, rule));
+    }
+    if (verb && strcmp(verb, "run") == 0)
+        status = run_job(conn, words);
+    else if (verb && strcmp(verb, "publish") == 0)
+        status = publish(conn, words);
+    else if (verb && strcmp(verb, "alert") == 0)
+        status = count_alert(figures, rule);
+    json_decref(words);
+    return status;
+}
+
+/* ---- the service ---- */
+
+static int answer(struct bus_link *b, const char *reply, const char *word)
+{
+    struct nats_message m = {.subject = bytes_str(reply), .payload = bytes_str(word)};
+    struct nats_frame f;
+
+    return bus_request(b, m, &f, nats_request);
+}
+
+/* The next one, if there is one in time. What was not done comes again. */
+static int take(struct bus_link *b, struct control_metrics *figures)
+{
+    struct nats_message m = {.subject =
+                                 bytes_str("$JS.API.CONSUMER.MSG.NEXT." STREAM "." BUS_WORKERS)};
+    char want[64], reply[300];
+    struct nats_delivery d;
+    struct nats_frame f;
+
+    snprintf(want, sizeof(want), "{\"batch\":1,\"expires\":%d000000000}", WAITS_S);
+    m.payload = bytes_str(want);
+    bus_renew(b);
+    int status = bus_request(b, m, &f, nats_pull);
+
+    if (status || !nats_delivery_read(&d, f.reply))
+        return status;
+    snprintf(reply, sizeof(reply), BYTES_FMT, BYTES_ARG(f.reply));
+    if (obey(b->conn, figures, &f, &d) == KITH_DONE)
+        return answer(b, reply, "+ACK");
+    if (connection_try(b->conn, WIRE_PING, &(struct ping){0}, ASK_TIMEOUT_MS).result ==
+        KITH_CLIENT_OK)
+        return KITH_DONE;
+    (void)answer(b, reply, "-NAK"); /* it is the first again: later ones are not to pass it */
+    return kith_failed("the daemon of this host is gone"); /* nobody cannot open its socket again */
+}
+
+int bus_rule_do(struct connection *conn)
+{
+    static struct control_metrics figures;
+    struct bus_link b = {0};
+    int status = bus_own_peer(conn);
+
+    if (status == KITH_DONE)
+        status = bus_open_roaming(&b, conn, /* turn= */ 0);
+    if (status == KITH_DONE)
+        status = bus_drop_root(BUS_RULE_DO_HELPER);
+    while (status == KITH_DONE) {
+        status = take(&b, &figures);
+        tell_figures(conn, &figures);
+        arena_reset(conn->mem);
+    }
+    bus_close(&b);
+    return status;
+}

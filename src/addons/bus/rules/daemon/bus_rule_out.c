@@ -1,0 +1,200 @@
+/*
+ * Results of rules on their way. They go out together, and what a rule remembers is kept only after they are where
+ * they belong: so one that is made again after a crash has the same id, and streams keep it once.
+ *
+ * A subject that no stream keeps is for who listens now. What is refused for OUT_S, such as by a full queue, or
+ * whose call has failed, is a dead letter.
+ */
+#include "addons/bus/rules/daemon/bus_rule.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define KNOWN_US (10 * KITH_SEC)
+#define OUT_S    10
+#define HOPS_MAX 16
+#define QUIET_US (10 * KITH_SEC) /* between two lines of the log about a rule's dead letters */
+
+/* ---- where to ---- */
+
+static bool is_kept(struct rule_out *out, struct bytes subject)
+{
+    size_t n = sizeof(out->known) / sizeof(*out->known);
+
+    for (size_t i = 0; i < n; i++) {
+        if (out->known[i].until_us > clock_now_us() &&
+            bytes_equal_str(subject, out->known[i].subject))
+            return out->known[i].kept;
+    }
+    struct rule_known *k = &out->known[out->known_at++ % n];
+
+    k->kept = !bus_is_for_nobody(out->b, (struct nats_message){.subject = subject});
+    snprintf(k->subject, sizeof(k->subject), BYTES_FMT, BYTES_ARG(subject));
+    k->until_us = subject.len < sizeof(k->subject) ? clock_now_us() + KNOWN_US : 0;
+    return k->kept;
+}
+
+static void count_dead(struct rule_job *job, struct bytes subject, const char *why)
+{
+    job->failed++;
+    if (job->told_us && clock_now_us() < job->told_us + QUIET_US)
+        return;
+    job->told_us = clock_now_us();
+    kith_tell("%s: a message for " BYTES_FMT " is a dead letter: %s", job->name, BYTES_ARG(subject),
+              why);
+}
+
+static int bury(struct rule_out *out, const struct rule_waits *w, struct bytes subject,
+                const char *why)
+{
+    struct bus_letter l = w->letter;
+
+    if (w->job)
+        count_dead(w->job, subject, why);
+    l.headers = bytes_str(
+        arena_printf(&out->mem, BYTES_FMT "Dead-Subject: " BYTES_FMT "\r\nDead-Reason: %s\r\n",
+                     BYTES_ARG(l.headers), BYTES_ARG(subject), why));
+    l.subject = bytes_str(arena_printf(&out->mem, "dead." BUS_RULES ".%.*s." BYTES_FMT,
+                                       (int)strcspn(l.id, "/"), l.id, BYTES_ARG(subject)));
+    bus_renew(out->b);
+    return bus_store(out->b, &l, 1);
+}
+
+/* ---- all ---- */
+
+/* One after the other, since one of them was refused. */
+static int store_each(struct rule_out *out, const struct rule_waits *const *all, size_t n)
+{
+    int status = KITH_DONE;
+
+    for (size_t i = 0; status == KITH_DONE && i < n; i++) {
+        bus_renew(out->b);
+        out->b->until_us = clock_now_us() + OUT_S * KITH_SEC;
+        if (bus_store(out->b, &all[i]->letter, 1))
+            status = bury(out, all[i], all[i]->letter.subject, "its stream refuses it");
+    }
+    return status;
+}
+
+/* For who listens now. */
+static int say(struct rule_out *out, const struct bus_letter *l)
+{
+    if (!out->b->nats)
+        return KITH_FAILED;
+    nats_say(
+        out->b->nats,
+        (struct nats_message){.subject = l->subject, .headers = l->headers, .payload = l->payload});
+    return KITH_DONE;
+}
+
+static int flush(struct rule_out *out)
+{
+    const struct rule_waits *kept[BUS_TOGETHER];
+    struct bus_letter letters[BUS_TOGETHER];
+    size_t n = 0;
+    int status = KITH_DONE;
+
+    for (size_t i = 0; status == KITH_DONE && i < out->n; i++) {
+        struct rule_waits *w = &out->waits[i];
+
+        if (w->circles)
+            status = bury(out, w, w->letter.subject,
+                          "it passed through 16 rules: do they form a cycle?");
+        else if (w->failure.len)
+            status = bury(out, w, w->call, arena_str(&out->mem, w->failure));
+        else if (w->letter.subject.len && !is_kept(out, w->letter.subject))
+            status = say(out, &w->letter);
+        else if (w->letter.subject.len && !rule_seen(out, w))
+            kept[n++] = w;
+    }
+    for (size_t i = 0; i < n; i++)
+        letters[i] = kept[i]->letter;
+    bus_renew(out->b);
+    if (status == KITH_DONE && n && bus_store(out->b, letters, n))
+        status = store_each(out, kept, n);
+    return status;
+}
+
+void rule_out_flush(struct rule_out *out)
+{
+    if (out->n && flush(out))
+        out->failed = true;
+    out->n = 0;
+    arena_reset(&out->mem);
+}
+
+struct rule_waits rule_waits_copy(const struct rule_waits *w, struct arena *mem)
+{
+    struct rule_waits ret = *w;
+
+    ret.call = arena_bytes(mem, w->call);
+    ret.failure = arena_bytes(mem, w->failure);
+    ret.letter = (struct bus_letter){.subject = arena_bytes(mem, w->letter.subject),
+                                     .headers = arena_bytes(mem, w->letter.headers),
+                                     .payload = arena_bytes(mem, w->letter.payload),
+                                     .id = arena_str(mem, bytes_str(w->letter.id))};
+    return ret;
+}
+
+void rule_out_add(struct rule_out *out, const struct rule_waits *w)
+{
+    if (out->n == BUS_TOGETHER)
+        rule_out_flush(out);
+    out->waits[out->n++] = rule_waits_copy(w, &out->mem);
+}
+
+/* ---- what a rule gives ---- */
+
+static void add(struct rule_job *job, const struct rule_waits *w)
+{
+    job->acted = true;
+    if (w->call.len || rule_calls_wait(&job->calls))
+        rule_calls_add(&job->calls, w);
+    else
+        rule_out_add(job->out, w);
+}
+
+/* A command is a message for who may give such. */
+static void add_command(struct rule_job *job, const struct rule_result *r, const char *id)
+{
+    char subject[sizeof(BUS_RULE_DO ".") + sizeof(job->name)];
+    json_t *words = json_array();
+
+    for (uint32_t i = 0; i < r->words_n; i++)
+        json_array_append_new(words, json_stringn((const char *)r->words[i].data, r->words[i].len));
+    char *text = json_dumps(words, JSON_COMPACT);
+
+    snprintf(subject, sizeof(subject), BUS_RULE_DO ".%s", job->name);
+    add(job, &(struct rule_waits){.letter = {.subject = bytes_str(subject),
+                                             .payload = bytes_str(text ? text : "[]"),
+                                             .id = id}});
+    free(text);
+    json_decref(words);
+}
+
+void rule_out_take(void *arg, const struct rule_result *r)
+{
+    struct rule_job *job = arg;
+    char hops[sizeof(BUS_RULE_HOPS) + 32];
+    struct buf id = {0};
+
+    if (job->repeats)
+        return;
+    snprintf(hops, sizeof(hops), BUS_RULE_HOPS ": %" PRIu64 "\r\n", job->hops + 1);
+    buf_printf(&id, "%s/%" PRIu64 "/%s", job->name, job->revision, r->id);
+    if (r->subject.len || r->call.len)
+        add(job, &(struct rule_waits){.job = r->late ? NULL : job,
+                                      .kept_ms = job->kept_ms,
+                                      .circles = job->hops >= HOPS_MAX,
+                                      .call = r->call,
+                                      .letter = {.subject = r->subject,
+                                                 .headers = bytes_str(hops),
+                                                 .payload = r->payload,
+                                                 .id = buf_cstr(&id)}});
+    buf_str(&id, "/do");
+    if (r->words_n)
+        add_command(job, r, buf_cstr(&id));
+    buf_deinit(&id);
+}

@@ -1,0 +1,154 @@
+/* Runs a rule on the stored messages of its streams, without effects. */
+#include "addons/bus/rules/daemon/bus_rule.h"
+#include "lib/base/subject.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define BATCH     256
+#define BATCH_MS  45000          /* a server falls silent, and the others elect new leaders */
+#define SILENT_US (5 * KITH_SEC) /* after which another server is asked */
+#define NO_MORE   404
+#define TOO_FEW   408
+
+/* A source, with the messages that were read ahead. */
+struct past {
+    struct bus_tap tap;
+    const char *subject;
+    struct bus_from from; /* of what has not been read yet */
+    struct arena mem;
+    struct rule_message ahead[BATCH];
+    size_t at, n;
+};
+
+struct trial {
+    struct bus_link *b;
+    const struct bus_rule_replay *replay;
+    int status;
+};
+
+static void take_result(void *arg, const struct rule_result *r)
+{
+    struct trial *t = arg;
+
+    if (t->status == KITH_DONE)
+        t->status = t->replay->take_result(t->replay->user, r);
+}
+
+/* Adds to those that were read ahead. False: the connection is lost, or the server that had the tap. */
+static bool read_some(struct bus_link *b, struct past *p, uint32_t source, size_t wanted,
+                      uint64_t token)
+{
+    struct nats_delivery d;
+    struct nats_frame f;
+    uint64_t ends;
+
+    bus_tap_ask(&p->tap, b->nats, wanted - p->n, /* waits_ms= */ 0, token);
+    while (p->n < wanted) {
+        if (nats_next(b->nats, &f, kith_time_min(b->until_us, clock_now_us() + SILENT_US)))
+            return false;
+        if (nats_token(b->nats, &f, &ends) && ends == token) /* some may have gone meanwhile */
+            return nats_frame_status(&f) == NO_MORE || nats_frame_status(&f) == TOO_FEW;
+        if (!bus_tap_gave(&p->tap, &f, &d))
+            continue;
+        p->ahead[p->n++] =
+            (struct rule_message){source, d.seq, d.at_ms, arena_bytes(&p->mem, f.subject),
+                                  arena_bytes(&p->mem, f.payload)};
+        p->from = (struct bus_from){.seq = d.seq + 1};
+    }
+    return true;
+}
+
+/* At another server, behind the last message that came. What was published since the trial began stays out of it. */
+static int open_again(struct bus_link *b, struct past *p)
+{
+    struct bus_tap former = p->tap;
+
+    if (clock_now_us() >= b->until_us)
+        return bus_failed(b, NATS_LATE);
+    int status = bus_open_again(b);
+
+    if (status == KITH_DONE)
+        status = bus_tap_open(b, &p->tap, former.stream, p->subject, p->from);
+    p->tap.left = former.left;
+    return status;
+}
+
+/* The next ones, once all are used. KITH_DONE, also when there are no more. */
+static int read_ahead(struct bus_link *b, struct past *p, uint32_t source, uint64_t *token)
+{
+    size_t wanted = p->tap.left < BATCH ? p->tap.left : BATCH;
+
+    if (p->at < p->n || !wanted)
+        return KITH_DONE;
+    arena_reset(&p->mem);
+    b->until_us = clock_now_us() + connection_timeout_ms(b->conn, BATCH_MS) * KITH_MS;
+    p->at = p->n = 0;
+    while (!read_some(b, p, source, wanted, ++*token)) {
+        if (open_again(b, p))
+            return KITH_FAILED;
+    }
+    p->tap.left = p->n ? p->tap.left - p->n : 0;
+    return KITH_DONE;
+}
+
+/* All messages of all sources, in the order in which they were stored. */
+static int run_past(struct trial *t, struct rule_run *run, struct past *pasts, uint32_t n)
+{
+    uint64_t token = (uint64_t)1 << 40; /* beyond those of requests */
+
+    for (;;) {
+        struct past *first = NULL;
+
+        for (uint32_t i = 0; i < n; i++) {
+            if (read_ahead(t->b, &pasts[i], i, &token))
+                return KITH_FAILED;
+            struct past *p = pasts[i].at < pasts[i].n ? &pasts[i] : NULL;
+
+            if (p && (!first || p->ahead[p->at].at_ms < first->ahead[first->at].at_ms))
+                first = p;
+        }
+        if (!first || t->status)
+            return t->status;
+        const struct rule_message *m = &first->ahead[first->at++];
+
+        rule_run_tick(run, m->at_ms);
+        rule_run_take(run, m, m->at_ms);
+    }
+}
+
+int bus_rule_replay(struct bus_link *b, const struct bus_rule_replay *replay,
+                    struct rule_counts *ret, struct arena *mem)
+{
+    const struct rule_spec *spec = replay->spec;
+    int64_t from_ms = replay->from_ms;
+    struct past *pasts = arena_array(mem, spec->from_n, sizeof(*pasts));
+    struct rule *rule = arena_alloc(mem, sizeof(*rule));
+    struct trial t = {.b = b, .replay = replay};
+    struct rule_error error;
+    char stream[80];
+    int status = rule_prepare(rule, &spec->text, mem, &error) ? KITH_FAILED
+                                                              : KITH_DONE; /* it was tried before */
+    struct rule_run *run = rule_run_new(rule, spec->from_n, from_ms, take_result, &t);
+
+    for (uint32_t i = 0; status == KITH_DONE && i < spec->from_n; i++) {
+        pasts[i].subject = arena_str(mem, spec->from[i]);
+        pasts[i].from = (struct bus_from){.at_ms = from_ms, .all = true};
+        bus_renew(b);
+        status = bus_rule_stream(b, stream, sizeof(stream), spec->from[i], NULL);
+        if (status == KITH_DONE)
+            status = bus_tap_open(b, &pasts[i].tap, stream, pasts[i].subject, pasts[i].from);
+    }
+    if (status == KITH_DONE)
+        status = run_past(&t, run, pasts, spec->from_n);
+    if (status == KITH_DONE) {
+        rule_run_tick(run, clock_wall_us() / KITH_MS);
+        status = t.status;
+    }
+    if (status == KITH_DONE)
+        *ret = rule_run_counts(run);
+    for (uint32_t i = 0; i < spec->from_n; i++)
+        arena_deinit(&pasts[i].mem);
+    rule_run_free(run);
+    return status;
+}

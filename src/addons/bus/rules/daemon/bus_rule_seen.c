@@ -1,0 +1,92 @@
+/*
+ * Results that are there already. Streams know twins for two minutes; whoever takes over later than that looks for
+ * himself: at what came to a stream in the time after the rule was kept last, which is when the one before ended.
+ */
+#include "addons/bus/rules/daemon/bus_rule.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define BATCH   256
+#define LONG_MS 60000 /* without being kept */
+
+struct reading {
+    json_t *ids;
+    int64_t until_ms;
+};
+
+/* False: what comes now is later than all that is looked for. */
+static bool note(struct reading *r, const struct nats_frame *f, const struct nats_delivery *d)
+{
+    struct bytes id = nats_frame_header(nats_frame_lines(f->headers), "Nats-Msg-Id");
+
+    if (id.len)
+        json_object_setn_new(r->ids, (const char *)id.data, id.len, json_true());
+    return d->at_ms < r->until_ms;
+}
+
+/* One batch; *more: there may be others. */
+static int read_batch(struct bus_link *b, struct bus_tap *tap, struct reading *r, uint64_t token,
+                      bool *more)
+{
+    size_t wanted = tap->left < BATCH ? tap->left : BATCH;
+    struct nats_delivery d;
+    struct nats_frame f;
+    uint64_t ends;
+
+    bus_renew(b);
+    bus_tap_ask(tap, b->nats, wanted, /* waits_ms= */ 0, token);
+    for (size_t n = 0; n < wanted;) {
+        int failed = nats_next(b->nats, &f, b->until_us);
+
+        if (failed)
+            return bus_failed(b, failed);
+        if (nats_token(b->nats, &f, &ends) && ends == token) {
+            *more = false; /* some have gone meanwhile */
+            return KITH_DONE;
+        }
+        if (!bus_tap_gave(tap, &f, &d))
+            continue;
+        *more &= note(r, &f, &d);
+        n++;
+    }
+    tap->left -= wanted;
+    return KITH_DONE;
+}
+
+static int read_stream(struct bus_link *b, const char *stream, json_t *ids, int64_t from_ms)
+{
+    struct reading r = {ids, from_ms + LONG_MS};
+    struct bus_tap tap;
+    uint64_t token = UINT64_C(1) << 41; /* beyond those of requests */
+    bool more = true;
+    int status = bus_tap_open(b, &tap, stream, ">", (struct bus_from){.at_ms = from_ms});
+
+    while (status == KITH_DONE && tap.left && more)
+        status = read_batch(b, &tap, &r, ++token, &more);
+    return status;
+}
+
+bool rule_seen(struct rule_out *out, const struct rule_waits *w)
+{
+    const struct bus_letter *l = &w->letter;
+    struct bus_refusal refusal;
+
+    if (!w->kept_ms)
+        return false;
+    if (!out->seen)
+        out->seen = json_object();
+    json_t *found =
+        bus_try(out->b, "STREAM.NAMES",
+                json_pack("{s:s%}", "subject", l->subject.data, l->subject.len), &refusal);
+    const char *stream = json_string_value(json_array_get(json_object_get(found, "streams"), 0));
+    const char *mark =
+        arena_printf(&out->mem, "%s %lld", stream ? stream : "", (long long)w->kept_ms);
+
+    if (stream && !json_object_get(out->seen, mark)) {
+        json_object_set_new(out->seen, mark, json_true());
+        out->failed |= read_stream(out->b, stream, out->seen, w->kept_ms) != KITH_DONE;
+    }
+    json_decref(found);
+    return json_object_get(out->seen, l->id) != NULL;
+}

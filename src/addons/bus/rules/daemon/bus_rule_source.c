@@ -1,0 +1,89 @@
+/*
+ * Where a rule's messages come from. The consumer that hands them out lives on one server and is not trusted: when it
+ * falls silent or is gone another one is made, and what it hands out a second time is passed over.
+ */
+#include "addons/bus/rules/daemon/bus_rule.h"
+
+#define LATE_US  (2 * KITH_SEC)  /* after a request should have ended */
+#define AGAIN_US (10 * KITH_SEC) /* for a stream that is not there */
+
+bool rule_place_covers(struct rule_place place, const struct nats_delivery *d)
+{
+    return d->seq <= place.seq && d->at_ms <= place.at_ms;
+}
+
+/* A stream that ends before the place was made anew, or this copy of it is behind: then it goes on by the time. */
+static struct bus_from start_of(struct rule_place place, uint64_t last, int64_t from_ms)
+{
+    if (!place.seq)
+        return (struct bus_from){.at_ms = from_ms, .all = true};
+    if (place.seq > last)
+        return (struct bus_from){.at_ms = place.at_ms + 1};
+    return (struct bus_from){.seq = place.seq + 1};
+}
+
+static void open_tap(struct rule_source *s, struct bus_link *b)
+{
+    char stream[sizeof(s->tap.stream)];
+    uint64_t last = 0;
+
+    bus_renew(b);
+    s->token = 0;
+    s->due_us = clock_now_us() + AGAIN_US;
+    s->is_open =
+        bus_rule_stream(b, stream, sizeof(stream), bytes_str(s->subject), &last) == KITH_DONE &&
+        bus_tap_open(b, &s->tap, stream, s->subject, start_of(s->place, last, s->from_ms)) ==
+            KITH_DONE;
+}
+
+static void close_tap(struct rule_source *s)
+{
+    s->is_open = false;
+    s->token = 0;
+    s->due_us = 0;
+}
+
+kith_time rule_source_ask(struct rule_source *s, struct rule_line *line, struct bus_link *b,
+                          size_t batch, int64_t waits_ms)
+{
+    if (s->token && s->due_us <= line->read_us)
+        close_tap(s);
+    if (!s->is_open && s->due_us <= clock_now_us())
+        open_tap(s, b);
+    if (s->is_open && !s->token) {
+        s->token = ++line->tokens;
+        s->asked = batch;
+        s->due_us = clock_now_us() + waits_ms * KITH_MS + LATE_US;
+        bus_tap_ask(&s->tap, line->link.nats, batch, waits_ms, s->token);
+        nats_flush(line->link.nats, /* until_us= */ 0); /* its time runs from now */
+    }
+    return s->due_us;
+}
+
+/* A request for more is over once as many came, without a word. */
+bool rule_source_gave(struct rule_source *s, const struct nats_frame *f, struct nats_delivery *ret)
+{
+    if (!s->is_open || !bus_tap_gave(&s->tap, f, ret))
+        return false;
+    if (s->asked && --s->asked == 0)
+        s->token = 0;
+    s->known_ms = clock_wall_us() / KITH_MS;
+    return true;
+}
+
+bool rule_source_ends(struct rule_source *s, uint64_t token, const struct nats_frame *f)
+{
+    unsigned status = nats_frame_status(f);
+
+    if (s->token != token)
+        return false;
+    s->token = 0;
+    if (status == 404 || status == 408) { /* there are no more for now */
+        s->known_ms = clock_wall_us() / KITH_MS;
+    } else {
+        close_tap(s);
+        s->due_us =
+            clock_now_us() + KITH_SEC; /* whatever refuses it is not asked in a tight loop */
+    }
+    return true;
+}

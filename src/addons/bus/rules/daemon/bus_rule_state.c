@@ -1,0 +1,300 @@
+/*
+ * What a running rule knows is kept in the bucket BUS_RULE_STATE: where it is in its streams, and what it
+ * remembers. That may be larger than a message: then the rest lies in parts, by turns under NAME.0.PART and
+ * NAME.1.PART, and the key NAME, written last, says which of them count.
+ *
+ * It is written only over what this process wrote or read. Otherwise another one runs the rule, and this one ends.
+ *
+ * A server may lose that, or come up with an older copy. So once a rule has had results its places are also written to
+ * another stream, BUS_RULE_MARKS. A rule whose mark is newer than its state goes on behind the mark.
+ */
+#include "addons/bus/rules/daemon/bus_rule.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#define TWINS_MS 60000 /* half of what streams remember */
+#define HEADERS  4096  /* bytes of a message that are left for them */
+
+static size_t part_size(const struct bus_link *b)
+{
+    uint64_t most = b->nats ? nats_server(b->nats)->payload_max : 0;
+
+    return most > 2 * HEADERS ? (size_t)most - HEADERS : HEADERS;
+}
+
+static uint64_t number_in(const struct bus_stored *m, const char *name)
+{
+    uint64_t n = 0;
+
+    nats_number_read(&n, nats_frame_header(m->headers, name));
+    return n;
+}
+
+/* ---- loading ---- */
+
+static int read_parts(struct bus_link *b, const struct rule_job *job, const struct bus_stored *head,
+                      struct buf *ret, struct arena *mem)
+{
+    uint64_t parts = number_in(head, "Rule-Parts"), turn = number_in(head, "Rule-Turn");
+
+    buf_append(ret, head->payload.data, head->payload.len);
+    for (uint64_t i = 1; i < parts; i++) {
+        struct bus_stored m = {0};
+
+        bus_renew(b);
+        if (bus_bucket_get(b, &m, BUS_RULE_STATE,
+                           arena_printf(mem, "%s.%" PRIu64 ".%" PRIu64, job->name, turn, i), mem))
+            return KITH_FAILED;
+        buf_append(ret, m.payload.data, m.payload.len);
+    }
+    return KITH_DONE;
+}
+
+/* Sources are known by their subjects, so that a change of one leaves the others where they are. */
+static struct rule_place place_in(const struct bus_stored *m, const char *subject)
+{
+    struct bytes text = nats_frame_header(m->headers, "Rule-Places");
+    json_t *places = text.len ? json_loadb((const char *)text.data, text.len, 0, NULL) : NULL;
+    const json_t *place = json_object_get(places, subject);
+    struct rule_place ret = {(uint64_t)json_integer_value(json_array_get(place, 0)),
+                             json_integer_value(json_array_get(place, 1))};
+
+    json_decref(places);
+    return ret;
+}
+
+/* Of a new file that says from when on what was known counts no more; and a state is made anew by another file. */
+static bool has_places_for(const struct bus_stored *m, const struct rule_job *job)
+{
+    return number_in(m, "Rule-Revision") >= job->revision ||
+           (!job->since_ms && job->rule.mode != RULE_STATE);
+}
+
+/* When it was kept, if streams may have forgotten the ids of results since then. */
+static int64_t kept_long_ago(const struct bus_stored *head)
+{
+    struct value text = value_text(head->time), time = expr_time(&text);
+    int64_t ms = 0;
+
+    return time.kind == VALUE_NUMBER && decimal_whole(&ms, time.number) &&
+                   clock_wall_us() / KITH_MS - ms > TWINS_MS
+               ? ms
+               : 0;
+}
+
+static int read_memory(struct bus_link *b, struct rule_job *job, const struct bus_stored *head,
+                       struct arena *mem)
+{
+    struct buf state = {0};
+    int status = read_parts(b, job, head, &state, mem);
+
+    job->kept_ms = kept_long_ago(head);
+    job->failed = number_in(head, "Rule-Failed");
+    if (status == KITH_DONE &&
+        rule_run_load(job->run, buf_bytes(&state), clock_wall_us() / KITH_MS))
+        status = kith_failed(
+            "%s: its saved state cannot be read: run `kith rule rm %s`, and apply it again",
+            job->name, job->name);
+    buf_deinit(&state);
+    return status;
+}
+
+/* `head` and `mark` are zeroed where there is none. */
+static int go_on_from(struct bus_link *b, struct rule_job *job, const struct bus_stored *head,
+                      const struct bus_stored *mark, struct arena *mem)
+{
+    bool lost = number_in(mark, "Rule-Saves") > number_in(head, "Rule-Saves");
+    /* A state can be made again of its messages, without results. What windows had counted would close twice. */
+    const struct bus_stored *from = lost && job->rule.mode != RULE_STATE ? mark : head;
+
+    job->state_seq = head->seq;
+    job->turn = number_in(head, "Rule-Turn");
+    job->saves = number_in(lost ? mark : head, "Rule-Saves");
+    for (uint32_t i = 0; i < job->spec->from_n; i++) {
+        struct rule_source *source = &job->sources[i];
+
+        if (has_places_for(from, job))
+            source->place = place_in(from, source->subject);
+        if (has_places_for(mark, job))
+            source->acted = place_in(mark, source->subject);
+    }
+    if (lost)
+        kith_tell("%s: the message bus has lost its latest state: it resumes after the last "
+                  "message that it acted on, and its windows start again",
+                  job->name);
+    return from == head && number_in(head, "Rule-Revision") == job->revision
+               ? read_memory(b, job, head, mem)
+               : KITH_DONE;
+}
+
+int rule_job_load(struct bus_link *b, struct rule_job *job)
+{
+    struct arena mem = {0};
+    struct bus_stored head = {0}, mark = {0};
+    bool wrong = bus_bucket_get(b, &mark, BUS_RULE_MARKS, job->name, &mem) == BUS_WRONG ||
+                 bus_bucket_get(b, &head, BUS_RULE_STATE, job->name, &mem) == BUS_WRONG;
+    int status = wrong ? KITH_FAILED : go_on_from(b, job, &head, &mark, &mem);
+
+    arena_deinit(&mem);
+    return status;
+}
+
+/* ---- saving ---- */
+
+/* What the state and the mark have in common. */
+static const char *print_places(const struct rule_job *job, struct arena *mem)
+{
+    json_t *places = json_object();
+
+    for (uint32_t i = 0; i < job->sources_n; i++) {
+        const struct rule_source *s = &job->sources[i];
+
+        json_object_set_new(
+            places, s->subject,
+            json_pack("[I, I]", (json_int_t)s->place.seq, (json_int_t)s->place.at_ms));
+    }
+    char *text = json_dumps(places, JSON_COMPACT);
+    const char *ret = arena_printf(
+        mem, "Rule-Revision: %" PRIu64 "\r\nRule-Saves: %" PRIu64 "\r\nRule-Places: %s\r\n",
+        job->revision, job->saves, text ? text : "{}");
+
+    free(text);
+    json_decref(places);
+    return ret;
+}
+
+/* The same, and what `kith rule list` shows. */
+static const char *print_figures(const struct rule_job *job, struct arena *mem)
+{
+    struct rule_counts c = rule_run_counts(job->run);
+
+    return arena_printf(
+        mem,
+        "%sRule-Taken: %" PRIu64 "\r\nRule-Results: %" PRIu64 "\r\nRule-Waiting: %" PRIu64
+        "\r\nRule-Failed: %" PRIu64 "\r\nRule-Late: %" PRIu64 "\r\nRule-Keeps: %zu\r\n",
+        print_places(job, mem), c.taken, c.results - job->calls.results - job->failed,
+        job->calls.results, job->failed, c.late + c.wrong_time, c.panes);
+}
+
+static const char *print_headers(const struct rule_job *job, size_t parts, struct arena *mem)
+{
+    return arena_printf(mem,
+                        "%sRule-Parts: %zu\r\nRule-Turn: %" PRIu64
+                        "\r\nNats-Expected-Last-Subject-Sequence: %" PRIu64 "\r\n",
+                        print_figures(job, mem), parts, job->turn, job->state_seq);
+}
+
+static int save_parts(struct bus_link *b, const struct rule_job *job, struct bytes state,
+                      size_t size, struct arena *mem)
+{
+    int status = KITH_DONE;
+
+    for (size_t i = 1; status == KITH_DONE && i * size < state.len; i++) {
+        size_t len = state.len - i * size < size ? state.len - i * size : size;
+        struct ulid drawn = ask_fresh_id();
+        struct ulid_text id = ulid_text(&drawn);
+        struct bus_letter l = {
+            .subject = bytes_str(arena_printf(mem, "$KV." BUS_RULE_STATE ".%s.%" PRIu64 ".%zu",
+                                              job->name, job->turn, i)),
+            .payload = bytes_of(state.data + i * size, len),
+            .id = id.s};
+
+        bus_renew(b);
+        status = bus_store(b, &l, 1);
+    }
+    return status;
+}
+
+/* Its number, if this is what the key has: a write whose answer was lost is refused when it is repeated. Else 0. */
+static uint64_t seq_of_own(struct bus_link *b, const struct rule_job *job, const char *id,
+                           struct arena *mem)
+{
+    struct bus_stored head = {0};
+
+    bus_renew(b);
+    return bus_bucket_get(b, &head, BUS_RULE_STATE, job->name, mem) == 0 &&
+                   bytes_equal_str(nats_frame_header(head.headers, "Nats-Msg-Id"), id)
+               ? head.seq
+               : 0;
+}
+
+static int save_head(struct bus_link *b, struct rule_job *job, const char *headers,
+                     struct bytes payload, struct arena *mem)
+{
+    struct bus_refusal refusal = {0};
+    struct ulid drawn = ask_fresh_id();
+    struct ulid_text id = ulid_text(&drawn);
+    struct nats_message m = {
+        .subject = bytes_str(arena_printf(mem, "$KV." BUS_RULE_STATE ".%s", job->name)),
+        .headers = bytes_str(arena_printf(mem, "%sNats-Msg-Id: %s\r\n", headers, id.s)),
+        .payload = payload};
+
+    bus_renew(b);
+    json_t *kept = bus_publish(b, m, &refusal);
+
+    job->state_seq = kept ? (uint64_t)json_integer_value(json_object_get(kept, "seq"))
+                          : seq_of_own(b, job, id.s, mem);
+    json_decref(kept);
+    if (job->state_seq)
+        return KITH_DONE;
+    return kith_failed(refusal.code == BUS_UNAVAILABLE || !refusal.code
+                           ? "%s: its state cannot be saved: %s"
+                           : "%s: another process runs it, or it was removed: %s",
+                       job->name, refusal.text);
+}
+
+static int save_mark(struct bus_link *b, const char *key, const char *headers, struct arena *mem)
+{
+    struct ulid drawn = ask_fresh_id();
+    struct ulid_text id = ulid_text(&drawn);
+    struct bus_letter l = {.subject =
+                               bytes_str(arena_printf(mem, "$KV." BUS_RULE_MARKS ".%s", key)),
+                           .headers = bytes_str(headers),
+                           .id = id.s};
+
+    bus_renew(b);
+    return bus_store(b, &l, 1);
+}
+
+void rule_job_show(struct bus_link *b, struct rule_job *job)
+{
+    uint64_t results = rule_run_counts(job->run).results;
+    struct arena mem = {0};
+
+    if (job->shown_results == results && job->shown_waiting == job->calls.results)
+        return;
+    if (save_mark(b, arena_printf(&mem, "%s" BUS_RULE_METRICS, job->name), print_figures(job, &mem),
+                  &mem) == KITH_DONE) {
+        job->shown_results = results;
+        job->shown_waiting = job->calls.results;
+    }
+    arena_deinit(&mem);
+}
+
+int rule_job_save(struct bus_link *b, struct rule_job *job)
+{
+    kith_time began_us = clock_now_us();
+    struct arena mem = {0};
+    struct buf state = {0};
+    size_t size = part_size(b);
+
+    rule_run_save(job->run, &state);
+    job->turn = !job->turn;
+    job->saves++;
+    struct bytes all = buf_bytes(&state);
+    const char *headers = print_headers(job, (all.len + size - 1) / size, &mem);
+    int status = save_parts(b, job, all, size, &mem);
+
+    if (status == KITH_DONE)
+        status =
+            save_head(b, job, headers, bytes_of(all.data, all.len < size ? all.len : size), &mem);
+    if (status == KITH_DONE && job->acted)
+        status = save_mark(b, job->name, print_places(job, &mem), &mem);
+    job->changed = job->acted = false;
+    job->saved_us = clock_now_us();
+    job->saving_us = job->saved_us - began_us;
+    buf_deinit(&state);
+    arena_deinit(&mem);
+    return status;
+}

@@ -1,0 +1,82 @@
+#ifndef KITH_RULES_EXPR_H
+#define KITH_RULES_EXPR_H
+/*
+ * The expression language of rules: conditions on a message, and values computed from it.
+ *
+ *     kind == "placed" and (total >= 100 or country in ["de", "at"]) and not customer.tags contains "test"
+ *     round(price * 0.908, 2)
+ *
+ * Names are fields of the message: order.id, lines.0.price, ["order-id"]. Names such as @time are its metadata. Values
+ * are "strings", 'strings' or `strings` (without backslash escapes), numbers, true, false, null, and durations in
+ * milliseconds: 15m. Operators, from the lowest precedence: or; and; not; == != < <= > >=, VALUE in LIST, LIST contains
+ * VALUE, TEXT like "begins*", is empty, is null, each of these with not; + -; * / %. Functions: lower, upper, length,
+ * round, floor, abs, number, text, time, word, if, default.
+ *
+ * The language is total: each expression has a value for each message. What cannot be computed (a missing field, a
+ * string times 3, a division by 0) is null. Comparisons with such a value are false, and only true is true. The
+ * language is also bounded: an expression has at most EXPR_BYTES_MAX bytes, EXPR_STEPS_MAX steps and EXPR_DEPTH_MAX
+ * levels of nesting. No step runs twice, and each takes time in proportion to the length of its operands. A computed
+ * string that is longer than EXPR_TEXT_MAX is null.
+ *
+ * Windows also have the aggregates count(), count(CONDITION), sum(VALUE), min, max, avg, first and last, over all their
+ * messages.
+ */
+#include "addons/bus/rules/rule_json.h"
+
+#define EXPR_BYTES_MAX   4096
+#define EXPR_STEPS_MAX   512
+#define EXPR_DEPTH_MAX   32
+#define EXPR_TEXT_MAX    65536
+#define EXPR_TALLIES_MAX 16
+
+struct expr;
+
+enum tally_kind {
+    TALLY_COUNT,
+    TALLY_SUM,
+    TALLY_MIN,
+    TALLY_MAX,
+    TALLY_AVG,
+    TALLY_FIRST,
+    TALLY_LAST
+};
+
+struct expr_tally {
+    enum tally_kind kind;
+    const struct expr *of; /* TALLY_COUNT: which messages; NULL: all */
+};
+
+/* What several expressions about the same messages share. The caller sets `mem`, where they live, and what else it
+ * wants. */
+struct expr_scope {
+    struct arena *mem;
+    struct json_field fields[JSON_FIELDS_MAX]; /* that they name */
+    uint32_t fields_n;
+    struct expr_scope *each; /* the messages of a window; NULL: there are no tallies */
+    struct expr_tally tallies[EXPR_TALLIES_MAX];
+    uint32_t tallies_n;
+    const char *const *about; /* names like @time that there are, NULL at the end; NULL: none */
+    const char *const *names; /* the only fields that there are, NULL at the end; NULL: any */
+};
+
+struct expr_error {
+    size_t at; /* bytes from the beginning of the text */
+    const char *why;
+};
+
+/* 0; or 1 and *error. `text` is borrowed for as long as the expression is used. */
+int expr_parse(const struct expr **ret, struct bytes text, struct expr_scope *scope,
+               struct expr_error *error);
+
+/* A time as a number of milliseconds since 1970: such a number, or a text like 2026-12-24T19:28:00+01:00 (RFC 3339). */
+struct value expr_time(const struct value *v);
+
+/* Where among the scope's fields a name like @time is; UINT32_MAX: nobody asks for it. */
+uint32_t expr_find(const struct expr_scope *scope, const char *name);
+
+/* `fields` and `tallies` are as the scope has them. The result may point into what it was made of, and `mem`. */
+struct value expr_value(const struct expr *e, const struct value *fields,
+                        const struct value *tallies, struct arena *mem);
+bool expr_true(const struct expr *e, const struct value *fields, struct arena *mem);
+
+#endif

@@ -1,0 +1,231 @@
+#include "addons/bus/rules/rule.h"
+
+#include <string.h>
+
+#define AHEAD_MS 60000
+#define IDLE_MS  10000
+
+struct preparing {
+    struct rule *rule;
+    struct arena *mem;
+    struct rule_error *error;
+};
+
+static int refuse(const struct preparing *p, const char *key, size_t at, const char *why)
+{
+    *p->error = (struct rule_error){key, at, why};
+    return 1;
+}
+
+/* A text that is not given makes no expression. */
+static int read(const struct preparing *p, const struct expr **ret, const char *key,
+                struct bytes text, struct expr_scope *scope)
+{
+    struct expr_error error;
+
+    *ret = NULL;
+    if (!text.len || !expr_parse(ret, text, scope, &error))
+        return 0;
+    return refuse(p, key, error.at, error.why);
+}
+
+/* ---- what it is ---- */
+
+static enum rule_mode mode_of(const struct rule_text *t)
+{
+    return t->folds_n                ? RULE_STATE
+           : t->first.len            ? RULE_PATTERN
+           : t->sides[0].text.len    ? RULE_JOIN
+           : t->top.len              ? RULE_TOP
+           : t->size_ms || t->gap_ms ? RULE_WINDOW
+                                     : RULE_EACH;
+}
+
+static int check_window(const struct preparing *p)
+{
+    struct rule_text *t = &p->rule->text;
+    bool window = t->size_ms || t->gap_ms;
+
+    if (!t->every_ms)
+        t->every_ms = t->size_ms;
+    if (t->size_ms && t->gap_ms)
+        return refuse(p, "window", 0, "takes either a size or a gap, not both");
+    if (t->size_ms > RULE_LONGEST_MS || t->gap_ms > RULE_LONGEST_MS ||
+        t->within_ms > RULE_LONGEST_MS)
+        return refuse(p, t->within_ms ? "pattern" : "window", 0, "is longer than a year");
+    if (t->every_ms > t->size_ms)
+        return refuse(p, "window", 0,
+                      "has `every` longer than its size: messages between windows would be lost");
+    if (t->every_ms && t->size_ms / t->every_ms > RULE_OVERLAP_MAX)
+        return refuse(p, "window", 0,
+                      "has `every` so short that each message is in more than 1000 windows");
+    if ((p->rule->mode == RULE_TOP || p->rule->mode == RULE_JOIN) && !window)
+        return refuse(p, p->rule->mode == RULE_TOP ? "top" : "join", 0,
+                      "needs a window, as in window: 10s");
+    return 0;
+}
+
+static int check_pattern(const struct preparing *p)
+{
+    const struct rule_text *t = &p->rule->text;
+
+    if (p->rule->mode != RULE_PATTERN)
+        return t->then.len || t->without.len || t->within_ms
+                   ? refuse(p, "pattern", 0, "has no `first`")
+                   : 0;
+    if (t->size_ms || t->gap_ms || t->top.len || t->sides[0].text.len)
+        return refuse(p, "pattern", 0, "cannot be used with window, top or join");
+    if (!t->then.len && !t->without.len)
+        return refuse(p, "pattern", 0, "needs either `then` or `without`");
+    return t->within_ms > 0 ? 0 : refuse(p, "pattern", 0, "needs a time limit, as in within: 15m");
+}
+
+static int check(const struct preparing *p)
+{
+    const struct rule_text *t = &p->rule->text;
+
+    if (check_pattern(p) || check_window(p))
+        return 1;
+    if (t->folds_n &&
+        (t->first.len || t->size_ms || t->gap_ms || t->top.len || t->sides[0].text.len))
+        return refuse(p, "state", 0, "cannot be used with window, top, join or pattern");
+    if (p->rule->mode == RULE_JOIN && (t->top.len || !t->sides[1].text.len))
+        return refuse(p, "join", 0, "must have two sides, and cannot be used with `top`");
+    if (p->rule->mode == RULE_WINDOW && !t->sets_n)
+        return refuse(p, "set", 0,
+                      "is missing: a window needs aggregates, as in set: {orders: count()}");
+    if (t->late_ms < 0 || t->late_ms > RULE_LONGEST_MS || t->ahead_ms < 0 || t->idle_ms < 0)
+        return refuse(p, "late", 0, "must have durations between 0 and a year");
+    return 0;
+}
+
+/* ---- expressions ---- */
+
+static int read_messages(const struct preparing *p)
+{
+    struct rule *r = p->rule;
+    const struct rule_text *t = &r->text;
+    struct expr_scope *s = &r->messages;
+    const char *first = arena_printf(p->mem, "join." BYTES_FMT, BYTES_ARG(t->sides[0].name));
+    const char *second = arena_printf(p->mem, "join." BYTES_FMT, BYTES_ARG(t->sides[1].name));
+
+    return read(p, &r->where, "where", t->where, s) || read(p, &r->time, "time", t->time, s) ||
+           read(p, &r->key, "key", t->key, s) || read(p, &r->top, "top", t->top, s) ||
+           read(p, &r->sides[0], first, t->sides[0].text, s) ||
+           read(p, &r->sides[1], second, t->sides[1].text, s) ||
+           read(p, &r->first, "pattern.first", t->first, s) ||
+           read(p, &r->then, "pattern.then", t->then, s) ||
+           read(p, &r->without, "pattern.without", t->without, s);
+}
+
+static int read_folds(const struct preparing *p)
+{
+    struct rule *r = p->rule;
+
+    for (uint32_t i = 0; i < r->text.folds_n; i++) {
+        const struct rule_pair *fold = &r->text.folds[i];
+        const char *key = arena_printf(p->mem, "state." BYTES_FMT, BYTES_ARG(fold->name));
+
+        if (!fold->text.len)
+            return refuse(p, key, 0, "a value is missing");
+        if (read(p, &r->folds[i], key, fold->text, &r->messages))
+            return 1;
+    }
+    return 0;
+}
+
+static int read_sets(const struct preparing *p)
+{
+    static const char *const of_windows[] = {"key", "start", "end", NULL};
+    struct rule *r = p->rule;
+
+    r->sets_of = r->mode == RULE_EACH ? &r->messages : &r->bases;
+    if (r->mode == RULE_WINDOW) {
+        r->bases.each = &r->messages;
+        r->bases.names = of_windows;
+    }
+    for (uint32_t i = 0; i < r->text.sets_n; i++) {
+        const struct rule_pair *set = &r->text.sets[i];
+        const char *key = arena_printf(p->mem, "set." BYTES_FMT, BYTES_ARG(set->name));
+
+        if (!set->text.len)
+            return refuse(p, key, 0, "a value is missing");
+        if (read(p, &r->sets[i], key, set->text, r->sets_of))
+            return 1;
+    }
+    return 0;
+}
+
+/* shop.{country}.orders */
+static int read_subject(const struct preparing *p, struct rule_target *ret, const char *key,
+                        struct bytes text)
+{
+    size_t at = 0;
+
+    while (at < text.len) {
+        bool value = text.data[at] == '{';
+        size_t from = at += value;
+        struct rule_part *part = &ret->parts[ret->parts_n++];
+
+        while (at < text.len && text.data[at] != (value ? '}' : '{'))
+            at++;
+        if (value && at == text.len)
+            return refuse(p, key, from, "this { is not closed");
+        part->text = bytes_of(text.data + from, at - from);
+        if (value && read(p, &part->value, key, part->text, &p->rule->results))
+            return refuse(p, key, p->error->at + from, p->error->why);
+        if (value && !part->value)
+            return refuse(p, key, from, "a field is missing, as in {country}");
+        at += value;
+        if (ret->parts_n == RULE_PARTS_MAX && at < text.len)
+            return refuse(p, key, at, "has too many fields");
+    }
+    return 0;
+}
+
+static int read_targets(const struct preparing *p)
+{
+    struct rule *r = p->rule;
+
+    if (read(p, &r->having, "having", r->text.having, &r->results))
+        return 1;
+    for (uint32_t i = 0; i < r->text.routes_n; i++) {
+        const struct rule_pair *route = &r->text.routes[i];
+        const char *key = arena_printf(p->mem, "route." BYTES_FMT, BYTES_ARG(route->name));
+        struct rule_target *target = &r->targets[r->targets_n++];
+
+        if (!route->text.len)
+            return refuse(p, key, 0, "a condition is missing");
+        if (read(p, &target->when, key, route->text, &r->results) ||
+            read_subject(p, target, "route", route->name))
+            return 1;
+    }
+    for (uint32_t i = 0; i < r->text.words_n; i++) {
+        if (read_subject(p, &r->words[i], "do", r->text.words[i]))
+            return 1;
+    }
+    if (r->text.call.len && read_subject(p, &r->call, "call", r->text.call))
+        return 1;
+    return r->text.to.len ? read_subject(p, &r->targets[r->targets_n++], "to", r->text.to) : 0;
+}
+
+int rule_prepare(struct rule *ret, const struct rule_text *text, struct arena *mem,
+                 struct rule_error *error)
+{
+    static const char *const of_messages[] = {"@subject", "@time", NULL};
+    static const char *const of_results[] = {"@key", "@start", "@end", NULL};
+    struct preparing p = {ret, mem, error};
+
+    memset(ret, 0, sizeof(*ret));
+    ret->text = *text;
+    ret->mode = mode_of(text);
+    ret->messages.mem = ret->bases.mem = ret->results.mem = mem;
+    ret->messages.about = of_messages;
+    ret->bases.about = of_results;
+    ret->results.about = ret->mode == RULE_EACH ? NULL : of_results;
+    if (!text->ahead_ms)
+        ret->text.ahead_ms = AHEAD_MS;
+    if (!text->idle_ms)
+        ret->text.idle_ms = IDLE_MS;
+    return check(&p) || read_messages(&p) || read_folds(&p) || read_sets(&p) || read_targets(&p);
+}

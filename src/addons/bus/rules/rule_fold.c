@@ -1,0 +1,64 @@
+/* States: of each key an object, which its messages change in the order in which they come. */
+#include "addons/bus/rules/rule_run_internal.h"
+
+/* The message, with the state as one more member. */
+static struct bytes with_state(struct rule_run *run, struct bytes message, const struct pane *pane)
+{
+    struct bytes state = pane->held ? pane->held->payload : bytes_str("null"), name;
+    struct value object, first;
+    size_t at = 0;
+
+    json_value(&object, message, &run->mem);
+    if (object.kind != VALUE_OBJECT)
+        object.text = bytes_str("{}");
+    bool empty = !json_next(object.text, &at, &name, &first, &run->mem);
+
+    return bytes_str(arena_printf(&run->mem, "%.*s%s\"state\": " BYTES_FMT "}",
+                                  (int)object.text.len - 1, (const char *)object.text.data,
+                                  empty ? "" : ", ", BYTES_ARG(state)));
+}
+
+/* A field that a message gives no value keeps the one that it had: else one odd message would wipe a balance. */
+static struct bytes without_gaps(struct rule_run *run, struct bytes next, const struct pane *pane)
+{
+    struct bytes name, raw, former_name, former;
+    size_t at = 0, former_at = 0, copied = 0;
+    struct buf ret = {0};
+
+    /* Both have the fields of the rule, in its order. */
+    while (pane->held && json_next_raw(next, &at, &name, &raw, &run->mem) &&
+           json_next_raw(pane->held->payload, &former_at, &former_name, &former, &run->mem)) {
+        if (!bytes_equal_str(raw, "null") || !bytes_equal(name, former_name))
+            continue;
+        buf_append(&ret, next.data + copied, (size_t)(raw.data - next.data) - copied);
+        buf_append(&ret, former.data, former.len);
+        copied = (size_t)(raw.data - next.data) + raw.len;
+    }
+    if (!copied)
+        return next;
+    buf_append(&ret, next.data + copied, next.len - copied);
+    next = arena_bytes(&run->mem, buf_bytes(&ret));
+    buf_deinit(&ret);
+    return next;
+}
+
+void fold_take(struct rule_run *run, const struct current *c)
+{
+    const struct rule *r = run->rule;
+    struct pane *pane = panes_find(&run->panes, c->key, 0);
+    struct buf state = {0};
+    struct held m = c->m;
+
+    if (!pane)
+        pane = panes_add(&run->panes, c->key, 0, INT64_MAX, c->m.origin);
+    m.payload = with_state(run, c->m.payload, pane);
+    message_pick(run, &m);
+    object_put(run, &state, r->text.folds, r->folds, r->text.folds_n, run->fields,
+               /* tallies= */ NULL);
+    buf_byte(&state, '}');
+    m.payload = without_gaps(run, buf_bytes(&state), pane);
+    pane_release(&run->panes, pane);
+    pane_hold(&run->panes, pane, &m);
+    result_make(run, &(struct made_of){pane, &m, NULL}, m.payload);
+    buf_deinit(&state);
+}

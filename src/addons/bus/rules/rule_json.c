@@ -1,0 +1,420 @@
+#include "addons/bus/rules/rule_json.h"
+
+#include "lib/base/ascii.h"
+
+#include <string.h>
+
+#define NONE SIZE_MAX /* no such text */
+
+/* ---- what a value is made of: each returns where it ends ---- */
+
+static size_t blanks(struct bytes t, size_t at)
+{
+    while (at < t.len &&
+           (t.data[at] == ' ' || t.data[at] == '\n' || t.data[at] == '\t' || t.data[at] == '\r'))
+        at++;
+    return at;
+}
+
+static size_t escape_end(struct bytes t, size_t at) /* behind the backslash */
+{
+    if (at >= t.len || !char_in(t.data[at], "\"\\/bfnrtu"))
+        return NONE;
+    if (t.data[at] != 'u')
+        return at + 1;
+    for (size_t i = 1; i <= 4; i++) {
+        if (at + i >= t.len || ascii_hex_value(t.data[at + i]) < 0)
+            return NONE;
+    }
+    return at + 5;
+}
+
+static size_t text_end(struct bytes t, size_t at, bool *escaped) /* at its first quote */
+{
+    *escaped = false;
+    for (at++; at < t.len; at++) {
+        uint8_t c = t.data[at];
+
+        if (c == '"')
+            return at + 1;
+        if (c < ' ')
+            return NONE;
+        if (c != '\\')
+            continue;
+        *escaped = true;
+        at = escape_end(t, at + 1);
+        if (at == NONE)
+            return NONE;
+        at--;
+    }
+    return NONE;
+}
+
+static size_t digits(struct bytes t, size_t at)
+{
+    while (at < t.len && t.data[at] >= '0' && t.data[at] <= '9')
+        at++;
+    return at;
+}
+
+static size_t number_end(struct bytes t, size_t at)
+{
+    at += t.data[at] == '-';
+    size_t from = at;
+
+    at = digits(t, at);
+    if (at == from || (t.data[from] == '0' && at > from + 1))
+        return NONE;
+    if (at < t.len && t.data[at] == '.') {
+        from = at + 1;
+        at = digits(t, from);
+        if (at == from)
+            return NONE;
+    }
+    if (at < t.len && (t.data[at] | 0x20) == 'e') {
+        at++;
+        at += at < t.len && (t.data[at] == '+' || t.data[at] == '-');
+        from = at;
+        at = digits(t, from);
+        if (at == from)
+            return NONE;
+    }
+    return at;
+}
+
+static size_t word_end(struct bytes t, size_t at, const char *word)
+{
+    struct bytes rest = bytes_of(t.data + at, t.len - at), w = bytes_str(word);
+
+    return bytes_starts(rest, w) ? at + w.len : NONE;
+}
+
+static size_t scalar_end(struct bytes t, size_t at)
+{
+    bool escaped;
+
+    if (at >= t.len)
+        return NONE;
+    switch (t.data[at]) {
+    case '"':
+        return text_end(t, at, &escaped);
+    case 't':
+        return word_end(t, at, "true");
+    case 'f':
+        return word_end(t, at, "false");
+    case 'n':
+        return word_end(t, at, "null");
+    default:
+        return number_end(t, at);
+    }
+}
+
+/* "name": of a member, and the blanks behind it. */
+static size_t name_end(struct bytes t, size_t at, struct bytes *name, bool *escaped)
+{
+    if (at >= t.len || t.data[at] != '"')
+        return NONE;
+    size_t end = text_end(t, at, escaped);
+
+    if (end == NONE)
+        return NONE;
+    *name = bytes_of(t.data + at + 1, end - at - 2);
+    at = blanks(t, end);
+    return at < t.len && t.data[at] == ':' ? blanks(t, at + 1) : NONE;
+}
+
+/* Lists and objects, without recursion: one bit a level says which it is. */
+static size_t value_end(struct bytes t, size_t at)
+{
+    uint64_t objects = 0;
+    unsigned depth = 0;
+    struct bytes name;
+    bool escaped;
+
+    for (;;) {
+        if (at < t.len && (t.data[at] == '[' || t.data[at] == '{')) {
+            bool object = t.data[at] == '{';
+
+            if (++depth > JSON_DEPTH_MAX)
+                return NONE;
+            objects = objects << 1 | object;
+            at = blanks(t, at + 1);
+            if (at >= t.len || t.data[at] != (object ? '}' : ']')) {
+                at = object ? name_end(t, at, &name, &escaped) : at;
+                if (at == NONE)
+                    return NONE;
+                continue;
+            }
+        } else {
+            at = scalar_end(t, at);
+            if (at == NONE || !depth)
+                return at;
+            at = blanks(t, at);
+        }
+        while (at < t.len && t.data[at] == (objects & 1 ? '}' : ']')) {
+            objects >>= 1;
+            if (--depth == 0)
+                return at + 1;
+            at = blanks(t, at + 1);
+        }
+        if (at >= t.len || t.data[at] != ',')
+            return NONE;
+        at = blanks(t, at + 1);
+        at = objects & 1 ? name_end(t, at, &name, &escaped) : at;
+        if (at == NONE)
+            return NONE;
+    }
+}
+
+/* ---- values ---- */
+
+static uint32_t hex4(const uint8_t *s)
+{
+    uint32_t n = 0;
+
+    for (int i = 0; i < 4; i++)
+        n = n << 4 | (s[i] <= '9' ? s[i] - (uint32_t)'0' : (s[i] | 0x20u) - 'a' + 10);
+    return n;
+}
+
+static size_t put_utf8(uint8_t *out, uint32_t c)
+{
+    if (c < 0x80) {
+        out[0] = (uint8_t)c;
+        return 1;
+    }
+    size_t n = c < 0x800 ? 2 : c < 0x10000 ? 3 : 4;
+
+    for (size_t i = n - 1; i; i--, c >>= 6)
+        out[i] = (uint8_t)(0x80 | (c & 0x3f));
+    out[0] = (uint8_t)((0xf00u >> n & 0xf0) | c);
+    return n;
+}
+
+/* A half of a pair that has no other half is kept, see value_write(). */
+static size_t unescape_u(uint8_t *out, size_t *n, const uint8_t *s, size_t left)
+{
+    uint32_t c = hex4(s);
+    size_t used = 4;
+
+    if (c >= 0xd800 && c < 0xdc00 && left >= 10 && s[4] == '\\' && s[5] == 'u') {
+        uint32_t low = hex4(s + 6);
+
+        if (low >= 0xdc00 && low < 0xe000) {
+            c = 0x10000 + ((c - 0xd800) << 10) + (low - 0xdc00);
+            used = 10;
+        }
+    }
+    *n += put_utf8(out + *n, c);
+    return used;
+}
+
+static struct bytes unescape(struct bytes in, struct arena *mem)
+{
+    static const char from[] = "bfnrt", to[] = "\b\f\n\r\t";
+    uint8_t *out = arena_alloc(mem, in.len + 1);
+    size_t n = 0;
+
+    for (size_t i = 0; i < in.len; i++) {
+        if (in.data[i] != '\\') {
+            out[n++] = in.data[i];
+            continue;
+        }
+        uint8_t c = in.data[++i];
+        const char *plain = memchr(from, c, sizeof(from) - 1);
+
+        if (c == 'u')
+            i += unescape_u(out, &n, in.data + i + 1, in.len - i - 1);
+        else
+            out[n++] = plain ? (uint8_t)to[plain - from] : c;
+    }
+    return bytes_of(out, n);
+}
+
+/* Of a text that is well formed. */
+static struct value make(struct bytes t, struct arena *mem)
+{
+    struct value ret = {0};
+
+    switch (t.data[0]) {
+    case '"':
+        ret = value_text(bytes_of(t.data + 1, t.len - 2));
+        if (memchr(ret.text.data, '\\', ret.text.len))
+            ret.text = unescape(ret.text, mem);
+        break;
+    case 't':
+    case 'f':
+        ret = value_bool(t.data[0] == 't');
+        break;
+    case 'n':
+        break;
+    case '[':
+    case '{':
+        ret = (struct value){.kind = t.data[0] == '[' ? VALUE_LIST : VALUE_OBJECT, .text = t};
+        break;
+    default:
+        ret = value_json_number(t);
+    }
+    return ret;
+}
+
+size_t json_value(struct value *ret, struct bytes text, struct arena *mem)
+{
+    size_t from = blanks(text, 0), end = value_end(text, from);
+
+    *ret = (struct value){0};
+    if (end == NONE)
+        return 0;
+    *ret = make(bytes_of(text.data + from, end - from), mem);
+    return blanks(text, end);
+}
+
+bool json_next_raw(struct bytes text, size_t *at, struct bytes *name, struct bytes *raw,
+                   struct arena *mem)
+{
+    bool object = text.data[0] == '{', escaped = false;
+    size_t from = blanks(text, *at ? *at : 1);
+
+    if (text.data[from] == ',')
+        from = blanks(text, from + 1);
+    if (text.data[from] == '}' || text.data[from] == ']')
+        return false;
+    *name = (struct bytes){0};
+    if (object)
+        from = name_end(text, from, name, &escaped);
+    if (escaped)
+        *name = unescape(*name, mem);
+    *at = value_end(text, from);
+    *raw = bytes_of(text.data + from, *at - from);
+    return true;
+}
+
+bool json_next(struct bytes text, size_t *at, struct bytes *name, struct value *ret,
+               struct arena *mem)
+{
+    struct bytes raw;
+
+    if (!json_next_raw(text, at, name, &raw, mem))
+        return false;
+    *ret = make(raw, mem);
+    return true;
+}
+
+/* ---- fields ---- */
+
+struct picker {
+    struct value *values;
+    const struct json_field *fields;
+    struct arena *mem;
+};
+
+/* Those of `wanted` whose name at this depth is this. */
+static uint64_t named(const struct picker *p, uint64_t wanted, unsigned depth, struct bytes name)
+{
+    uint64_t ret = 0;
+
+    for (uint64_t left = wanted; left; left &= left - 1) {
+        int i = __builtin_ctzll(left);
+
+        if (depth < p->fields[i].names_n && bytes_equal(p->fields[i].names[depth], name))
+            ret |= UINT64_C(1) << i;
+    }
+    return ret;
+}
+
+static void pick_in(const struct picker *p, uint64_t wanted, unsigned depth, struct bytes text);
+
+static void pick_one(const struct picker *p, uint64_t wanted, unsigned depth, const struct value *v)
+{
+    uint64_t inner = 0;
+
+    for (uint64_t left = wanted; left; left &= left - 1) {
+        int i = __builtin_ctzll(left);
+
+        p->values[i] = p->fields[i].names_n == depth ? *v : (struct value){0};
+        inner |= (uint64_t)(p->fields[i].names_n > depth) << i;
+    }
+    if (inner && (v->kind == VALUE_OBJECT || v->kind == VALUE_LIST))
+        pick_in(p, inner, depth, v->text);
+}
+
+/* Inside an object or list that has been read once: at most JSON_NAMES_MAX times for each part of it. */
+static void pick_in(const struct picker *p, uint64_t wanted, unsigned depth, struct bytes text)
+{
+    struct bytes name;
+    struct value v;
+    char number[24];
+    size_t at = 0;
+
+    for (uint64_t i = 0; json_next(text, &at, &name, &v, p->mem); i++) {
+        if (text.data[0] == '[') {
+            size_t n = sizeof(number);
+            uint64_t rest = i;
+
+            do
+                number[--n] = (char)('0' + rest % 10);
+            while (rest /= 10);
+            name = bytes_of(number + n, sizeof(number) - n);
+        }
+        uint64_t these = named(p, wanted, depth, name);
+
+        if (these)
+            pick_one(p, these, depth + 1, &v);
+    }
+}
+
+/* The message itself: each member is read once, and made a value only if it is wanted. */
+static size_t pick_members(const struct picker *p, uint64_t wanted, struct bytes t, size_t at)
+{
+    struct bytes name;
+    bool escaped;
+
+    at = blanks(t, at + 1);
+    if (at < t.len && t.data[at] == '}')
+        return at + 1;
+    for (;;) {
+        at = name_end(t, at, &name, &escaped);
+        size_t end = at == NONE ? NONE : value_end(t, at);
+
+        if (end == NONE)
+            return NONE;
+        uint64_t these = named(p, wanted, 0, escaped ? unescape(name, p->mem) : name);
+
+        if (these) {
+            struct value v = make(bytes_of(t.data + at, end - at), p->mem);
+
+            pick_one(p, these, 1, &v);
+        }
+        at = blanks(t, end);
+        if (at < t.len && t.data[at] == '}')
+            return at + 1;
+        if (at >= t.len || t.data[at] != ',')
+            return NONE;
+        at = blanks(t, at + 1);
+    }
+}
+
+bool json_pick(struct value *values, const struct json_field *fields, size_t n, struct bytes text,
+               struct arena *mem)
+{
+    struct picker p = {values, fields, mem};
+    size_t at = blanks(text, 0);
+    uint64_t wanted = 0;
+
+    memset(values, 0, n * sizeof(*values));
+    for (size_t i = 0; i < n; i++)
+        wanted |= (uint64_t)(fields[i].names_n > 0) << i;
+    if (at < text.len && text.data[at] == '{') {
+        at = pick_members(&p, wanted, text, at);
+    } else {
+        size_t from = at;
+
+        at = value_end(text, from);
+        if (at != NONE && text.data[from] == '[')
+            pick_in(&p, wanted, 0, bytes_of(text.data + from, at - from));
+    }
+    if (at != NONE && blanks(text, at) == text.len)
+        return true;
+    memset(values, 0, n * sizeof(*values));
+    return false;
+}

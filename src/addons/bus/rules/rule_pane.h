@@ -1,0 +1,84 @@
+#ifndef KITH_RULES_RULE_PANE_H
+#define KITH_RULES_RULE_PANE_H
+/*
+ * The state of a running rule: panes, each for one key and one time. They are looked up by key, and closed in the order
+ * of their end times. A window is a pane, and so is the first message of a pattern. The state also holds messages that
+ * arrived out of order and wait for earlier ones. All of it is counted in bytes, so that it can be bounded.
+ */
+#include "addons/bus/rules/rule.h"
+#include "lib/base/tree.h"
+
+struct origin { /* of a message: no two have the same */
+    uint32_t source;
+    uint64_t seq;
+};
+
+struct held { /* a message */
+    struct held *next;
+    TREE_ENTRY(held) by_time; /* while it waits */
+    struct origin origin;
+    int64_t at_ms;
+    uint32_t side; /* of a join */
+    struct bytes subject, payload;
+};
+
+struct tally {
+    int64_t n;
+    int64_t at_ms; /* of the first or last */
+    struct value value;
+};
+
+struct pane {
+    TREE_ENTRY(pane) by_key;
+    TREE_ENTRY(pane) by_end;
+    struct bytes key;         /* as JSON */
+    int64_t start_ms, end_ms; /* the end is not in it */
+    struct origin origin;     /* the lowest of its messages */
+    struct held *held;        /* in the order of their coming */
+    struct held **held_end;
+    uint32_t held_n;
+    struct value best; /* of a top */
+    struct tally *tallies;
+};
+
+TREE_HEAD(panes_by_key, pane);
+TREE_HEAD(panes_by_end, pane);
+TREE_HEAD(held_by_time, held);
+
+struct panes { /* a zeroed one with tallies_n is empty */
+    struct panes_by_key by_key;
+    struct panes_by_end by_end;
+    struct held_by_time waiting;
+    uint32_t tallies_n;
+    size_t count;
+    size_t bytes;
+};
+
+int origin_compare(struct origin a, struct origin b);
+
+int panes_compare(const struct pane *a, const struct pane *b); /* by key, time and origin */
+
+void panes_deinit(struct panes *p);
+struct pane *panes_add(struct panes *p, struct bytes key, int64_t start_ms, int64_t end_ms,
+                       struct origin origin);
+void panes_remove(struct panes *p, struct pane *pane);
+/* The first of this key from start_ms on; its next, of whatever key; the one that ends first. */
+struct pane *panes_find(struct panes *p, struct bytes key, int64_t start_ms);
+struct pane *panes_next(struct pane *pane);
+struct pane *panes_least(struct panes *p); /* the first of them all by its key */
+struct pane *panes_first(struct panes *p);
+/* Other times: the pane is found by them then. */
+void panes_move(struct panes *p, struct pane *pane, int64_t start_ms, int64_t end_ms,
+                struct origin origin);
+
+void pane_hold(struct panes *p, struct pane *pane, const struct held *m); /* a copy */
+void pane_release(struct panes *p, struct pane *pane);                    /* all that it holds */
+/* A value that is kept: `to` has its own copy of the text, or none. */
+void panes_keep(struct panes *p, struct value *to, const struct value *v);
+
+void panes_wait(struct panes *p, const struct held *m); /* a copy */
+struct held *panes_waiting(struct panes *p);            /* the earliest; NULL: none */
+struct held *panes_waiting_next(struct held *m);
+void panes_waited(struct panes *p, struct held *m); /* frees it */
+
+#endif

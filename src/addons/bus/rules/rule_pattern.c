@@ -1,0 +1,53 @@
+/*
+ * A, then B, without C, in some time. Messages come here in the order of their time. Each A is a pane of its own,
+ * from its time until the last moment at which B or C count.
+ */
+#include "addons/bus/rules/rule_run_internal.h"
+
+static void complete(struct rule_run *run, struct pane *pane, const struct held *then)
+{
+    struct buf base = {0};
+
+    buf_printf(&base, "{\"first\": " BYTES_FMT ", \"then\": " BYTES_FMT "}",
+               BYTES_ARG(pane->held->payload), BYTES_ARG(then->payload));
+    result_make(run, &(struct made_of){pane, pane->held, then}, buf_bytes(&base));
+    buf_deinit(&base);
+}
+
+/* Ends all that began before it and still run. */
+static void end_all(struct rule_run *run, const struct current *c, bool completes)
+{
+    struct pane *next, *pane = panes_find(&run->panes, c->key, INT64_MIN);
+
+    for (; pane && bytes_equal(pane->key, c->key); pane = next) {
+        next = panes_next(pane);
+        if (c->m.at_ms >= pane->end_ms)
+            continue;
+        if (completes)
+            complete(run, pane, &c->m);
+        panes_remove(&run->panes, pane);
+    }
+}
+
+void pattern_take(struct rule_run *run, const struct current *c)
+{
+    const struct rule *r = run->rule;
+
+    if (r->without && expr_true(r->without, run->fields, &run->mem))
+        end_all(run, c, /* completes= */ false);
+    if (r->then && expr_true(r->then, run->fields, &run->mem))
+        end_all(run, c, /* completes= */ true);
+    if (!expr_true(r->first, run->fields, &run->mem))
+        return;
+    struct pane *pane =
+        panes_add(&run->panes, c->key, c->m.at_ms, c->m.at_ms + r->text.within_ms + 1, c->m.origin);
+
+    pane_hold(&run->panes, pane, &c->m);
+}
+
+void pattern_close(struct rule_run *run, struct pane *pane)
+{
+    if (!run->rule->then)
+        result_make(run, &(struct made_of){pane, pane->held, NULL}, pane->held->payload);
+    panes_remove(&run->panes, pane);
+}

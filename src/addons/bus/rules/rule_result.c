@@ -1,0 +1,209 @@
+/* Results: an object, changed by `set`, for the subject that its fields say. */
+#include "addons/bus/rules/rule_run_internal.h"
+
+#include <string.h>
+
+/* ---- ids ---- */
+
+static void id_part(struct buf *out, const struct held *m)
+{
+    if (m)
+        buf_printf(out, "%s%u.%llu", out->len ? "+" : "", m->origin.source,
+                   (unsigned long long)m->origin.seq);
+}
+
+/* Of which window, and of which messages: together no two results have the same. */
+static const char *id_of(struct rule_run *run, const struct made_of *of)
+{
+    struct buf id = {0};
+
+    if (of->pane)
+        buf_printf(&id, "%u.%llu@%lld", of->pane->origin.source,
+                   (unsigned long long)of->pane->origin.seq, (long long)of->pane->start_ms);
+    id_part(&id, of->a);
+    id_part(&id, of->b);
+    const char *ret = arena_str(&run->mem, buf_bytes(&id));
+
+    buf_deinit(&id);
+    return ret;
+}
+
+/* ---- payload ---- */
+
+static bool is_set(const struct rule *r, struct bytes name)
+{
+    for (uint32_t i = 0; i < r->text.sets_n; i++) {
+        if (bytes_equal(r->text.sets[i].name, name))
+            return true;
+    }
+    return false;
+}
+
+static void put_name(struct buf *out, struct bytes name)
+{
+    struct value text = value_text(name);
+
+    buf_str(out, out->len ? ", " : "{");
+    value_write(out, &text);
+    buf_str(out, ": ");
+}
+
+void object_put(struct rule_run *run, struct buf *out, const struct rule_pair *names,
+                const struct expr *const *values, uint32_t n, const struct value *fields,
+                const struct value *tallies)
+{
+    for (uint32_t i = 0; i < n; i++) {
+        struct value v = expr_value(values[i], fields, tallies, &run->mem);
+
+        put_name(out, names[i].name);
+        value_write(out, &v);
+    }
+}
+
+/* The members of `base` as they are, but for those that `set` gives. */
+static void put_rest(struct rule_run *run, struct buf *out, struct bytes base)
+{
+    struct bytes name, raw;
+    struct value object;
+    size_t at = 0;
+
+    json_value(&object, base, &run->mem);
+    while (object.kind == VALUE_OBJECT && json_next_raw(object.text, &at, &name, &raw, &run->mem)) {
+        if (is_set(run->rule, name))
+            continue;
+        put_name(out, name);
+        buf_append(out, raw.data, raw.len);
+    }
+}
+
+static void about_pane(struct rule_run *run, const struct expr_scope *s, struct value *fields,
+                       const struct pane *pane)
+{
+    uint32_t key = expr_find(s, "@key"), start = expr_find(s, "@start"), end = expr_find(s, "@end");
+
+    if (key != UINT32_MAX)
+        json_value(&fields[key], pane->key, &run->mem);
+    if (start != UINT32_MAX)
+        fields[start] = value_number(decimal_of(pane->start_ms));
+    if (end != UINT32_MAX)
+        fields[end] = value_number(decimal_of(pane->end_ms));
+}
+
+/* What `set` computes from: the message's fields, which are there, or those of `base`. */
+static const struct value *sets_from(struct rule_run *run, const struct made_of *of,
+                                     struct bytes base)
+{
+    const struct expr_scope *s = run->rule->sets_of;
+
+    if (s == &run->rule->messages)
+        return run->fields;
+    struct value *fields = arena_array(&run->mem, JSON_FIELDS_MAX, sizeof(*fields));
+
+    json_pick(fields, s->fields, s->fields_n, base, &run->mem);
+    about_pane(run, s, fields, of->pane);
+    return fields;
+}
+
+static struct bytes change(struct rule_run *run, const struct made_of *of, struct bytes base)
+{
+    const struct rule *r = run->rule;
+    struct value *tallies = arena_array(&run->mem, EXPR_TALLIES_MAX, sizeof(*tallies));
+
+    if (!r->text.sets_n)
+        return base;
+    const struct value *fields = sets_from(run, of, base);
+
+    for (uint32_t i = 0; i < r->bases.tallies_n; i++)
+        tallies[i] = tally_value(&r->bases.tallies[i], &of->pane->tallies[i]);
+    buf_reset(&run->object);
+    if (!r->text.make)
+        put_rest(run, &run->object, base);
+    object_put(run, &run->object, r->text.sets, r->sets, r->text.sets_n, fields, tallies);
+    buf_byte(&run->object, '}');
+    return buf_bytes(&run->object);
+}
+
+/* ---- where to ---- */
+
+/* What a subject cannot have is an underscore there. */
+static void put_word(struct buf *out, const struct value *v)
+{
+    size_t from = out->len;
+
+    value_print(out, v);
+    if (out->len == from)
+        buf_byte(out, '_');
+    for (size_t i = from; i < out->len; i++) {
+        if (out->data[i] <= ' ' || out->data[i] == 127 || char_in(out->data[i], ".*>\"'\\"))
+            out->data[i] = '_';
+    }
+}
+
+/* `is_subject`: values are words of one, and else as they are. */
+static struct bytes made_of_parts(struct rule_run *run, const struct rule_target *t,
+                                  const struct value *fields, bool is_subject)
+{
+    struct buf out = {0};
+
+    for (uint32_t i = 0; i < t->parts_n; i++) {
+        const struct rule_part *part = &t->parts[i];
+
+        if (part->value) {
+            struct value v = expr_value(part->value, fields, NULL, &run->mem);
+
+            if (is_subject)
+                put_word(&out, &v);
+            else
+                value_print(&out, &v);
+        } else {
+            buf_append(&out, part->text.data, part->text.len);
+        }
+    }
+    struct bytes ret = arena_bytes(&run->mem, buf_bytes(&out));
+
+    buf_deinit(&out);
+    return ret;
+}
+
+static void send(struct rule_run *run, const struct made_of *of, struct bytes payload)
+{
+    const struct rule *r = run->rule;
+    struct value fields[JSON_FIELDS_MAX];
+    struct rule_result result = {.payload = payload};
+
+    if (r->results.fields_n)
+        json_pick(fields, r->results.fields, r->results.fields_n, payload, &run->mem);
+    if (of->pane)
+        about_pane(run, &r->results, fields, of->pane);
+    if (r->having && !expr_true(r->having, fields, &run->mem))
+        return;
+    for (uint32_t i = 0; i < r->targets_n && !result.subject.len; i++) {
+        if (!r->targets[i].when || expr_true(r->targets[i].when, fields, &run->mem))
+            result.subject = made_of_parts(run, &r->targets[i], fields, true);
+    }
+    if (r->targets_n && !result.subject.len)
+        return; /* no route is for it */
+    result.call = made_of_parts(run, &r->call, fields, true);
+    for (uint32_t i = 0; i < r->text.words_n; i++)
+        result.words[result.words_n++] = made_of_parts(run, &r->words[i], fields, false);
+    result.id = id_of(run, of);
+    run->counts.results++;
+    run->emit(run->arg, &result);
+}
+
+void result_make(struct rule_run *run, const struct made_of *of, struct bytes base)
+{
+    send(run, of, change(run, of, base));
+}
+
+void result_late(struct rule_run *run, const struct held *m)
+{
+    struct rule_result result = {
+        .subject = run->rule->text.late_to, .payload = m->payload, .late = true};
+
+    if (!result.subject.len)
+        return;
+    result.id = arena_printf(&run->mem, "late-%u.%llu", m->origin.source,
+                             (unsigned long long)m->origin.seq);
+    run->emit(run->arg, &result);
+}

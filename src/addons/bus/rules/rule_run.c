@@ -1,0 +1,257 @@
+#include "addons/bus/rules/rule_run_internal.h"
+
+#include "lib/base/mem.h"
+
+struct rule_run *rule_run_new(const struct rule *rule, uint32_t sources, int64_t now_ms,
+                              void (*emit)(void *arg, const struct rule_result *r), void *arg)
+{
+    struct rule_run *run = mem_alloc(sizeof(*run));
+
+    run->rule = rule;
+    run->emit = emit;
+    run->arg = arg;
+    run->sources_n = sources;
+    run->time_ms = INT64_MIN;
+    run->panes.tallies_n = rule->bases.tallies_n;
+    for (uint32_t i = 0; i < sources; i++)
+        run->sources[i].heard_ms = now_ms;
+    return run;
+}
+
+void rule_run_free(struct rule_run *run)
+{
+    if (!run)
+        return;
+    panes_deinit(&run->panes);
+    arena_deinit(&run->mem);
+    buf_deinit(&run->object);
+    mem_free(run);
+}
+
+/* ---- messages ---- */
+
+bool message_pick(struct rule_run *run, const struct held *m)
+{
+    const struct expr_scope *s = &run->rule->messages;
+    uint32_t subject = expr_find(s, "@subject"), time = expr_find(s, "@time");
+
+    if (!json_pick(run->fields, s->fields, s->fields_n, m->payload, &run->mem))
+        return false;
+    if (subject != UINT32_MAX)
+        run->fields[subject] = value_text(m->subject);
+    if (time != UINT32_MAX)
+        run->fields[time] = value_number(decimal_of(m->at_ms));
+    return true;
+}
+
+static bool read_key(struct rule_run *run, struct current *c)
+{
+    struct buf text = {0};
+
+    c->key = bytes_str("null");
+    if (!run->rule->key)
+        return true;
+    struct value v = expr_value(run->rule->key, run->fields, NULL, &run->mem);
+
+    value_write_key(&text, &v);
+    c->key = arena_bytes(&run->mem, buf_bytes(&text));
+    buf_deinit(&text);
+    return v.kind != VALUE_NONE;
+}
+
+/* The fields of a message, and its key; false: it has none. */
+static bool current_read(struct rule_run *run, struct current *c)
+{
+    return message_pick(run, &c->m) && read_key(run, c);
+}
+
+/* ---- time ---- */
+
+static bool is_idle(const struct rule_run *run, const struct source *s, int64_t now_ms)
+{
+    return now_ms - s->heard_ms >= run->rule->text.idle_ms;
+}
+
+/* How far the messages are: that of the source which is furthest behind. Where all are silent the clock goes on from
+ * the latest one. INT64_MIN: unknown. */
+static int64_t furthest(const struct rule_run *run, int64_t now_ms)
+{
+    int64_t least = INT64_MAX, silent = INT64_MIN;
+
+    for (uint32_t i = 0; i < run->sources_n; i++) {
+        const struct source *s = &run->sources[i];
+
+        if (!is_idle(run, s, now_ms)) {
+            int64_t time = s->any ? s->time_ms : INT64_MIN;
+
+            least = time < least ? time : least;
+        } else if (s->any && s->time_ms + (now_ms - s->heard_ms) > silent) {
+            silent = s->time_ms + (now_ms - s->heard_ms);
+        }
+    }
+    return least == INT64_MAX ? silent : least;
+}
+
+static void close(struct rule_run *run, int64_t time_ms)
+{
+    struct pane *pane;
+
+    while ((pane = panes_first(&run->panes)) && pane->end_ms <= time_ms) {
+        if (run->rule->mode == RULE_PATTERN)
+            pattern_close(run, pane);
+        else
+            window_close(run, pane);
+        arena_reset(&run->mem);
+    }
+}
+
+/* Messages that have waited for those before them. */
+static void release(struct rule_run *run)
+{
+    struct held *m;
+
+    while ((m = panes_waiting(&run->panes)) && m->at_ms <= run->time_ms) {
+        struct current c = {.m = *m};
+
+        close(run, m->at_ms);
+        if (current_read(run, &c))
+            pattern_take(run, &c);
+        panes_waited(&run->panes, m);
+        arena_reset(&run->mem);
+    }
+}
+
+static void advance(struct rule_run *run, int64_t now_ms)
+{
+    int64_t time = furthest(run, now_ms);
+
+    if (time == INT64_MIN || time - run->rule->text.late_ms <= run->time_ms)
+        return;
+    run->time_ms = time - run->rule->text.late_ms;
+    release(run);
+    close(run, run->time_ms);
+}
+
+void rule_run_tick(struct rule_run *run, int64_t now_ms)
+{
+    advance(run, now_ms);
+    arena_reset(&run->mem);
+}
+
+int64_t rule_run_due(struct rule_run *run, int64_t now_ms)
+{
+    const struct pane *pane = panes_first(&run->panes);
+    const struct held *m = panes_waiting(&run->panes);
+    int64_t first = pane ? pane->end_ms : INT64_MAX, due = INT64_MAX, ahead = INT64_MIN;
+
+    first = m && m->at_ms < first ? m->at_ms : first;
+    if (first == INT64_MAX)
+        return INT64_MAX;
+    for (uint32_t i = 0; i < run->sources_n; i++) {
+        const struct source *s = &run->sources[i];
+
+        if (!is_idle(run, s, now_ms))
+            due = s->heard_ms + run->rule->text.idle_ms < due
+                      ? s->heard_ms + run->rule->text.idle_ms
+                      : due;
+        else if (s->any && s->time_ms - s->heard_ms > ahead)
+            ahead = s->time_ms - s->heard_ms;
+    }
+    if (due == INT64_MAX && ahead != INT64_MIN) /* the clock goes on */
+        due = first + run->rule->text.late_ms - ahead;
+    return due > now_ms ? due : now_ms + 1;
+}
+
+/* ---- what comes ---- */
+
+/* When it happened. False: nobody can say, or it is too far in the future. */
+static bool read_time(struct rule_run *run, struct held *m, int64_t now_ms)
+{
+    if (!run->rule->time)
+        return true;
+    struct value v = expr_value(run->rule->time, run->fields, NULL, &run->mem);
+
+    v = expr_time(&v);
+    if (v.kind != VALUE_NUMBER || !decimal_whole(&m->at_ms, v.number))
+        return false;
+    uint32_t time = expr_find(&run->rule->messages, "@time");
+
+    if (time != UINT32_MAX)
+        run->fields[time] = value_number(decimal_of(m->at_ms));
+    return m->at_ms > -RULE_LONGEST_MS && m->at_ms <= now_ms + run->rule->text.ahead_ms;
+}
+
+static void take_alone(struct rule_run *run, const struct held *m)
+{
+    result_make(run, &(struct made_of){.a = m}, m->payload);
+}
+
+/* False: it comes too late. */
+static bool remember(struct rule_run *run, const struct current *c)
+{
+    if (run->panes.bytes > RULE_MEMORY_MAX) {
+        run->counts.full++;
+        return false;
+    }
+    if (run->rule->mode == RULE_STATE) {
+        fold_take(run, c);
+        return true;
+    }
+    if (run->rule->mode != RULE_PATTERN)
+        return window_take(run, c);
+    if (c->m.at_ms < run->time_ms)
+        return false;
+    panes_wait(&run->panes, &c->m);
+    return true;
+}
+
+static void take(struct rule_run *run, const struct held *m)
+{
+    struct current c = {.m = *m};
+
+    if (run->rule->where && !expr_true(run->rule->where, run->fields, &run->mem))
+        return;
+    run->counts.matched++;
+    if (run->rule->mode == RULE_EACH) {
+        take_alone(run, m);
+    } else if (!read_key(run, &c)) {
+        run->counts.no_key++;
+    } else if (!remember(run, &c)) {
+        run->counts.late++;
+        result_late(run, m);
+    }
+}
+
+void rule_run_take(struct rule_run *run, const struct rule_message *message, int64_t now_ms)
+{
+    struct source *s = &run->sources[message->source];
+    struct held m = {.origin = {message->source, message->seq},
+                     .at_ms = message->at_ms,
+                     .subject = message->subject,
+                     .payload = message->payload};
+
+    run->counts.taken++;
+    s->heard_ms = now_ms;
+    if (!message_pick(run, &m)) {
+        run->counts.no_json++;
+    } else if (!read_time(run, &m, now_ms)) {
+        run->counts.wrong_time++;
+        result_late(run, &m);
+    } else {
+        take(run, &m);
+        s->time_ms = s->any && s->time_ms > m.at_ms ? s->time_ms : m.at_ms;
+        s->any = true;
+        if (run->rule->mode != RULE_EACH)
+            advance(run, now_ms);
+    }
+    arena_reset(&run->mem);
+}
+
+struct rule_counts rule_run_counts(const struct rule_run *run)
+{
+    struct rule_counts ret = run->counts;
+
+    ret.panes = run->panes.count;
+    ret.bytes = run->panes.bytes;
+    return ret;
+}

@@ -1,0 +1,266 @@
+/*
+ * What a running rule remembers, as bytes: a version, then numbers (seven bits a byte, the lowest first; times by
+ * zigzag) and texts with their length in front.
+ */
+#include "addons/bus/rules/rule_run_internal.h"
+
+#define VERSION 1
+#define COUNTS  8
+
+static uint64_t *count_of(struct rule_counts *c, size_t i)
+{
+    uint64_t *const all[COUNTS] = {&c->taken,   &c->no_json, &c->no_key,     &c->matched,
+                                   &c->results, &c->late,    &c->wrong_time, &c->full};
+
+    return all[i];
+}
+
+/* ---- writing ---- */
+
+static void put(struct buf *out, uint64_t n)
+{
+    for (; n > 127; n >>= 7)
+        buf_byte(out, (uint8_t)(n | 128));
+    buf_byte(out, (uint8_t)n);
+}
+
+static void put_signed(struct buf *out, int64_t n)
+{
+    put(out, (uint64_t)n << 1 ^ (n < 0 ? UINT64_MAX : 0));
+}
+
+static void put_text(struct buf *out, struct bytes text)
+{
+    put(out, text.len);
+    buf_append(out, text.data, text.len);
+}
+
+static void put_value(struct buf *out, const struct value *v)
+{
+    /* A long number is stored as a huge one is: by its text. */
+    enum value_kind kind = v->kind == VALUE_NUMBER && v->text.len ? VALUE_HUGE : v->kind;
+
+    put(out, (uint64_t)kind << 1 | v->truth);
+    if (kind == VALUE_NUMBER) {
+        put_signed(out, v->number.digits);
+        put_signed(out, v->number.exponent);
+    } else if (kind > VALUE_NUMBER) {
+        put_text(out, v->text);
+    }
+}
+
+static void put_origin(struct buf *out, struct origin o)
+{
+    put(out, o.source);
+    put(out, o.seq);
+}
+
+static void put_held(struct buf *out, const struct held *m)
+{
+    put_origin(out, m->origin);
+    put_signed(out, m->at_ms);
+    put(out, m->side);
+    put_text(out, m->subject);
+    put_text(out, m->payload);
+}
+
+static void put_pane(const struct panes *p, struct buf *out, const struct pane *pane)
+{
+    put_text(out, pane->key);
+    put_signed(out, pane->start_ms);
+    put_signed(out, pane->end_ms);
+    put_origin(out, pane->origin);
+    put_value(out, &pane->best);
+    for (uint32_t i = 0; i < p->tallies_n; i++) {
+        put_signed(out, pane->tallies[i].n);
+        put_signed(out, pane->tallies[i].at_ms);
+        put_value(out, &pane->tallies[i].value);
+    }
+    put(out, pane->held_n);
+    for (const struct held *m = pane->held; m; m = m->next)
+        put_held(out, m);
+}
+
+void rule_run_save(struct rule_run *run, struct buf *out)
+{
+    size_t waiting = 0;
+
+    put(out, VERSION);
+    put(out, run->panes.tallies_n);
+    put_signed(out, run->time_ms);
+    put(out, run->sources_n);
+    for (uint32_t i = 0; i < run->sources_n; i++) {
+        put(out, run->sources[i].any);
+        put_signed(out, run->sources[i].time_ms);
+    }
+    for (size_t i = 0; i < COUNTS; i++)
+        put(out, *count_of(&run->counts, i));
+    put(out, run->panes.count);
+    for (struct pane *pane = panes_least(&run->panes); pane; pane = panes_next(pane))
+        put_pane(&run->panes, out, pane);
+    for (struct held *m = panes_waiting(&run->panes); m; m = panes_waiting_next(m))
+        waiting++;
+    put(out, waiting);
+    for (struct held *m = panes_waiting(&run->panes); m; m = panes_waiting_next(m))
+        put_held(out, m);
+}
+
+/* ---- reading: what is wrong once gives zeros from there on ---- */
+
+struct reader {
+    struct bytes left;
+    bool bad;
+};
+
+static uint64_t get(struct reader *r)
+{
+    uint64_t ret = 0;
+
+    for (unsigned shift = 0; shift < 64; shift += 7) {
+        if (!r->left.len)
+            break;
+        uint8_t c = *r->left.data++;
+
+        r->left.len--;
+        ret |= (uint64_t)(c & 127) << shift;
+        if (c < 128)
+            return ret;
+    }
+    r->bad = true;
+    r->left.len = 0;
+    return 0;
+}
+
+static int64_t get_signed(struct reader *r)
+{
+    uint64_t n = get(r);
+
+    return (int64_t)(n >> 1 ^ (n & 1 ? UINT64_MAX : 0));
+}
+
+static uint64_t get_below(struct reader *r, uint64_t end)
+{
+    uint64_t n = get(r);
+
+    r->bad |= n >= end;
+    return n < end ? n : 0;
+}
+
+static struct bytes get_text(struct reader *r)
+{
+    size_t len = get_below(r, r->left.len + 1);
+    struct bytes ret = bytes_of(r->left.data, len);
+
+    if (len > r->left.len) /* its length was the last byte */
+        return (struct bytes){0};
+    r->left.data += len;
+    r->left.len -= len;
+    return ret;
+}
+
+static bool is_whole(struct bytes json, struct arena *mem)
+{
+    struct value v;
+
+    return json_value(&v, json, mem) == json.len &&
+           (v.kind == VALUE_LIST || v.kind == VALUE_OBJECT) && v.text.len == json.len;
+}
+
+static struct value get_value(struct reader *r, struct arena *mem)
+{
+    uint64_t kind = get_below(r, VALUE_HUGE * 2 + 2);
+    struct value ret = {.kind = (enum value_kind)(kind >> 1), .truth = kind & 1};
+
+    if (ret.kind == VALUE_NUMBER) {
+        ret.number.digits = get_signed(r);
+        ret.number.exponent = (int32_t)get_signed(r);
+        r->bad |= ret.number.digits > DECIMAL_DIGITS_MAX ||
+                  ret.number.digits < -DECIMAL_DIGITS_MAX ||
+                  ret.number.exponent > DECIMAL_EXPONENT_MAX ||
+                  ret.number.exponent < -DECIMAL_EXPONENT_MAX;
+    } else if (ret.kind == VALUE_HUGE) {
+        struct bytes text = get_text(r);
+
+        r->bad |= json_value(&ret, text, mem) != text.len ||
+                  (ret.kind != VALUE_NUMBER && ret.kind != VALUE_HUGE);
+    } else if (ret.kind > VALUE_NUMBER) {
+        ret.text = get_text(r);
+        r->bad |= ret.kind != VALUE_TEXT && !is_whole(ret.text, mem);
+    }
+    return ret;
+}
+
+static struct origin get_origin(const struct rule_run *run, struct reader *r)
+{
+    uint32_t source = (uint32_t)get_below(r, run->sources_n);
+
+    return (struct origin){source, get(r)};
+}
+
+static struct held get_held(const struct rule_run *run, struct reader *r)
+{
+    struct held m = {.origin = get_origin(run, r)};
+
+    m.at_ms = get_signed(r);
+    m.side = (uint32_t)get_below(r, 2);
+    m.subject = get_text(r);
+    m.payload = get_text(r);
+    return m;
+}
+
+/* They come in their order: `last` is the one before, which is returned again when this one is none. */
+static struct pane *get_pane(struct rule_run *run, struct reader *r, struct pane *last)
+{
+    struct pane says = {.key = get_text(r)};
+
+    says.start_ms = get_signed(r);
+    says.end_ms = get_signed(r);
+    says.origin = get_origin(run, r);
+    r->bad |= last && panes_compare(last, &says) >= 0;
+    if (r->bad)
+        return last;
+    struct pane *pane = panes_add(&run->panes, says.key, says.start_ms, says.end_ms, says.origin);
+    struct value v = get_value(r, &run->mem);
+
+    panes_keep(&run->panes, &pane->best, &v);
+    for (uint32_t i = 0; i < run->panes.tallies_n; i++) {
+        pane->tallies[i].n = get_signed(r);
+        pane->tallies[i].at_ms = get_signed(r);
+        v = get_value(r, &run->mem);
+        panes_keep(&run->panes, &pane->tallies[i].value, &v);
+    }
+    for (uint64_t n = get_below(r, RULE_HELD_MAX + 1); n && !r->bad; n--) {
+        struct held m = get_held(run, r);
+
+        pane_hold(&run->panes, pane, &m);
+    }
+    r->bad |= run->rule->mode == RULE_PATTERN && !pane->held;
+    return pane;
+}
+
+int rule_run_load(struct rule_run *run, struct bytes in, int64_t now_ms)
+{
+    struct reader r = {.left = in};
+    struct pane *last = NULL;
+
+    if (get(&r) != VERSION || get(&r) != run->panes.tallies_n)
+        return 1;
+    run->time_ms = get_signed(&r);
+    if (get(&r) != run->sources_n)
+        return 1;
+    for (uint32_t i = 0; i < run->sources_n; i++) {
+        run->sources[i].any = get_below(&r, 2);
+        run->sources[i].time_ms = get_signed(&r);
+        run->sources[i].heard_ms = now_ms;
+    }
+    for (size_t i = 0; i < COUNTS; i++)
+        *count_of(&run->counts, i) = get(&r);
+    for (uint64_t n = get(&r); n && !r.bad; n--)
+        last = get_pane(run, &r, last);
+    for (uint64_t n = get(&r); n && !r.bad; n--) {
+        struct held m = get_held(run, &r);
+
+        panes_wait(&run->panes, &m);
+    }
+    return r.bad || r.left.len;
+}

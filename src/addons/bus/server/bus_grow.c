@@ -1,0 +1,425 @@
+/*
+ * `kith messages grow`: one server of the message bus becomes three. A server on its own and one of several do not see
+ * each other's streams, so all of them are saved into files, removed, and brought back:
+ *
+ * 1. Each stream's configuration is written to NAME.json. Then it is given a subject that nobody uses: publishers are
+ *    refused from then on, so nothing is acknowledged that the copy would not have.
+ * 2. Its snapshot, with what consumers have done, is written to NAME.snapshot.
+ * 3. Once all are on disk they are removed, and the service gets three servers.
+ * 4. Each comes back with its own subjects, and its snapshot is called NAME.restored. Its files go when all three
+ *    servers have it.
+ *
+ * Whatever ends in between goes on when the same is said again, with the same folder (bus_growing.h).
+ */
+#include "addons/bus/server/bus_grow.h"
+
+#include "addons/bus/rules/daemon/bus_rule.h"
+#include "client/connection/wait.h"
+#include "core/control/bus/bus_service.h"
+#include "core/control/catalog/spec_diff.h"
+#include "core/control/services/bus.h"
+#include "lib/base/subject.h"
+#include "lib/os/file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+const char *grow_path(struct buf *ret, const struct grow *g, const char *name, const char *end)
+{
+    buf_reset(ret);
+    buf_printf(ret, "%s/%s.%s", g->directory, name, end);
+    return buf_cstr(ret);
+}
+
+int grow_cannot(const char *what, const char *path, int error)
+{
+    return kith_failed("cannot %s %s: %s", what, path, strerror(error));
+}
+
+/* ---- saving ---- */
+
+/* Its configuration, unless a former try has written it; then nobody can publish to it. */
+static int park(struct grow *g, const char *name, const json_t *config)
+{
+    struct buf path = {0};
+    const char *first = json_string_value(json_array_get(json_object_get(config, "subjects"), 0));
+    bool known = access(grow_path(&path, g, name, "json"), F_OK) == 0;
+    int status = KITH_DONE;
+
+    if (!known && first && bytes_starts(bytes_str(first), bytes_str(BUS_PARKED "."))) {
+        status =
+            kith_failed("%s was closed by a `kith messages grow` with another directory, which has "
+                        "the only record of its subjects: run that one again, or remove %s",
+                        name, name);
+    } else if (!known) {
+        char *text = json_dumps(config, JSON_INDENT(2));
+        int r = file_write(buf_cstr(&path), bytes_str(text), 0600);
+
+        free(text);
+        status = r ? grow_cannot("write", buf_cstr(&path), -r) : KITH_DONE;
+    }
+    if (status == KITH_DONE && json_array_size(json_object_get(config, "subjects"))) {
+        json_t *parked = json_copy((json_t *)(uintptr_t)config);
+
+        json_object_set_new(parked, "subjects",
+                            json_pack("[o]", json_sprintf(BUS_PARKED ".%s", name)));
+        status = bus_do(&g->bus, "STREAM.UPDATE", name, parked);
+    }
+    buf_deinit(&path);
+    return status;
+}
+
+/* Chunks come one after the other, each wants an answer; an empty one is the end. */
+static int write_chunks(struct bus_link *b, FILE *file)
+{
+    struct nats_frame f;
+
+    for (;;) {
+        int r = nats_next(b->nats, &f, clock_now_us() + GROW_WAIT_US);
+
+        if (r)
+            return bus_failed(b, r);
+        if (f.payload.len && fwrite(f.payload.data, 1, f.payload.len, file) != f.payload.len)
+            return kith_failed("cannot write the snapshot: %s", strerror(errno));
+        if (!f.payload.len)
+            return fflush(file) == 0 && fsync(fileno(file)) == 0
+                       ? KITH_DONE
+                       : kith_failed("cannot write the snapshot: %s", strerror(errno));
+        r = nats_answer(b->nats, &f, clock_now_us() + GROW_WAIT_US);
+        if (r)
+            return bus_failed(b, r);
+    }
+}
+
+/* Chunks come by a connection of their own: they may overtake the answer to the request, and who waits for that drops
+ * all else. They are subscribed to by their very name: servers wait 2 s for that, and a wildcard does not count. */
+static int fetch_snapshot(struct grow *g, const char *name, FILE *file)
+{
+    struct ulid id = ask_fresh_id();
+    struct bus_link other = {0};
+    char chunks[64];
+    int status = bus_open(&other, g->conn);
+
+    if (status)
+        return status;
+    snprintf(chunks, sizeof(chunks), "_CHUNKS.%s", ulid_text(&id).s);
+    nats_subscribe(other.nats, chunks, "");
+    int r = nats_flush(other.nats, other.until_us);
+
+    status =
+        r ? bus_failed(&other, r)
+          : bus_do(&g->bus, "STREAM.SNAPSHOT", name,
+                   json_pack("{s:s, s:i}", "deliver_subject", chunks, "chunk_size", GROW_CHUNK));
+    if (status == KITH_DONE)
+        status = write_chunks(&other, file);
+    bus_close(&other);
+    return status;
+}
+
+static int save(struct grow *g, const char *name, const json_t *config)
+{
+    struct buf temporary = {0}, path = {0};
+    FILE *file = fopen(grow_path(&temporary, g, name, "part"), "w");
+    int status =
+        file ? fetch_snapshot(g, name, file) : grow_cannot("write", buf_cstr(&temporary), errno);
+
+    (void)config;
+    if (file)
+        fclose(file);
+    if (status == KITH_DONE) {
+        int r = file_replace(buf_cstr(&temporary), grow_path(&path, g, name, "snapshot"));
+
+        status = r ? grow_cannot("write", buf_cstr(&path), -r) : KITH_DONE;
+    }
+    buf_deinit(&temporary);
+    buf_deinit(&path);
+    return status;
+}
+
+/* Those that servers make for MQTT begin with a dollar. */
+static bool names_a_file(struct bytes name)
+{
+    bool own = name.len > 1 && name.data[0] == '$';
+
+    return subject_is_stream(own ? bytes_of(name.data + 1, name.len - 1) : name);
+}
+
+/* Calls `act` for each stream there is. */
+static int for_all(struct grow *g,
+                   int (*act)(struct grow *g, const char *name, const json_t *config))
+{
+    json_t *all = bus_list_streams(&g->bus);
+    const json_t *info;
+    size_t i;
+    int status = all ? KITH_DONE : KITH_FAILED;
+
+    json_array_foreach(all, i, info)
+    {
+        const json_t *config = json_object_get(info, "config");
+        const char *name = json_string_value(json_object_get(config, "name"));
+
+        bus_renew(&g->bus);
+        if (status == KITH_DONE)
+            status = name && names_a_file(bytes_str(name))
+                         ? act(g, name, config)
+                         : kith_failed("a stream's name is not a valid file name");
+    }
+    json_decref(all);
+    return status;
+}
+
+static int remove_one(struct grow *g, const char *name, const json_t *config)
+{
+    (void)config;
+    return bus_do(&g->bus, "STREAM.DELETE", name, NULL);
+}
+
+/* It takes messages again, as before. */
+static int unpark_one(struct grow *g, const char *name, const json_t *config)
+{
+    struct buf path = {0};
+    json_t *former = json_load_file(grow_path(&path, g, name, "json"), 0, NULL);
+
+    (void)config;
+    if (former && bus_do(&g->bus, "STREAM.UPDATE", name, former) == KITH_DONE) {
+        unlink(buf_cstr(&path));
+        unlink(grow_path(&path, g, name, "snapshot"));
+        unlink(grow_path(&path, g, name, "part"));
+    }
+    buf_deinit(&path);
+    return KITH_DONE;
+}
+
+/* Nothing was removed yet: publishers need not wait until somebody has mended what is wrong. */
+static int save_all(struct grow *g)
+{
+    int status = for_all(g, park);
+
+    if (status == KITH_DONE)
+        status = for_all(g, save);
+    if (status == KITH_DONE)
+        return status;
+    bus_close(&g->bus); /* it may be what is wrong */
+    if (bus_open(&g->bus, g->conn) == KITH_DONE && for_all(g, unpark_one) == KITH_DONE &&
+        !grow_has_streams(g))
+        kith_tell("the message bus is unchanged");
+    return status;
+}
+
+/* ---- three servers ---- */
+
+static bool carries(const struct member_info *m)
+{
+    for (uint32_t i = 0; i < m->tags_n; i++) {
+        if (bytes_equal_str(m->tags[i].key, BUS_TAG) && bytes_equal_str(m->tags[i].value, "on"))
+            return true;
+    }
+    return false;
+}
+
+/* Else the three would never have a majority. */
+static int check_hosts(struct grow *g)
+{
+    int status;
+    const struct member_list *all = connection_request(
+        g->conn, WIRE_GET_MEMBERS, &(struct get_members){0}, WIRE_MEMBER_LIST, &status);
+    struct bytes down = {0};
+    uint32_t n = 0;
+
+    if (!all)
+        return status;
+    for (uint32_t i = 0; i < all->members_n; i++) {
+        const struct member_info *m = &all->members[i];
+
+        if (carries(m) && m->state == MEMBER_STATE_ALIVE)
+            n++;
+        else if (carries(m) && m->state != MEMBER_STATE_LEFT)
+            down = m->name;
+    }
+    if (n >= BUS_SERVERS)
+        return KITH_DONE;
+    if (down.len)
+        return kith_failed("the host " BYTES_FMT
+                           " does not answer, and the bus needs three hosts to grow: run this "
+                           "again once it is back or has been replaced",
+                           BYTES_ARG(down));
+    return kith_failed("%u live hosts have messages enabled, and three are needed: set `messages: "
+                       "on` in their kithd.yaml, and restart their daemons",
+                       n);
+}
+
+/* The part of the configuration that several servers have, behind what this service's file has now. */
+static struct bytes joined(struct bytes conf, struct arena *mem)
+{
+    struct service_spec fresh;
+    struct bytes together;
+
+    bus_service_fill(&fresh, BUS_SERVERS, /* doors= */ 0);
+    together = fresh.files[0].text;
+    const uint8_t *at = memmem(together.data, together.len, "cluster {", 9);
+
+    if (memmem(conf.data, conf.len, "\ncluster {", 10) || !at)
+        return conf;
+    return bytes_str(arena_printf(mem, BYTES_FMT "\n" BYTES_FMT, BYTES_ARG(conf),
+                                  (int)(together.len - (size_t)(at - together.data)),
+                                  (const char *)at));
+}
+
+/* A service that is as Kith made it for one server becomes as Kith makes it for three, so that Kith goes on
+ * keeping it. */
+static bool replace_own(struct service_spec *spec)
+{
+    struct service_spec own;
+
+    for (unsigned doors = 0; doors <= BUS_VARIANTS; doors++) {
+        bus_service_fill(&own, 1, doors);
+        if (spec_same_process(spec, &own)) {
+            bus_service_fill(spec, BUS_SERVERS, doors);
+            return true;
+        }
+    }
+    return false;
+}
+
+/* One that people have changed keeps that. */
+static void extend(struct service_spec *spec, struct arena *mem)
+{
+    struct file_spec *files = arena_array(mem, spec->files_n, sizeof(*files));
+
+    for (uint32_t i = 0; i < spec->files_n; i++) {
+        files[i] = spec->files[i];
+        if (bytes_equal_str(files[i].path, "nats.conf"))
+            files[i].text = joined(files[i].text, mem);
+    }
+    spec->files = files;
+    spec->count = BUS_SERVERS;
+    spec->apart = true;
+    if (!spec->liveness)
+        spec->liveness = bus_service_keep_grown();
+}
+
+static int convert(struct grow *g)
+{
+    struct bytes name = bytes_str(BUS_SERVICE);
+    struct arena mem = {0};
+    int status;
+    const struct services *all =
+        connection_request(g->conn, WIRE_GET_SERVICES, &(struct get_services){.service = name},
+                           WIRE_SERVICES, &status);
+
+    if (!all || !all->services_n || !all->services[0].spec)
+        return status ? status : kith_failed("there is no service " BUS_SERVICE);
+    struct service_spec spec = *all->services[0].spec;
+
+    if (!replace_own(&spec))
+        extend(&spec, &mem);
+    struct apply request = {.id = ask_fresh_id(), .specs = &spec, .specs_n = 1};
+
+    if (connection_request(g->conn, WIRE_APPLY, &request, WIRE_CHANGED, &status))
+        status = wait_for_services(g->conn,
+                                   &(struct wait){.names = &name, .names_n = 1, .version = true},
+                                   clock_now_us() + GROW_START_MS * KITH_MS);
+    arena_deinit(&mem);
+    return status;
+}
+
+/* Devices come back by themselves, and would find none of what they had subscribed. */
+static int check_devices(struct grow *g)
+{
+    int status = KITH_DONE;
+    const struct bus *says = connection_find_bus(g->conn, /* service= */ NULL, &status);
+
+    return says && says->mqtt_n ? kith_failed("MQTT is enabled: remove mqtt from `messages:` in "
+                                              "kithd.yaml until the message bus has grown")
+                                : status;
+}
+
+/* Kith's own services would take streams that are away for removed, and make others of their names. */
+static int change_helpers(struct grow *g, enum command_kind kind)
+{
+    static const char *const names[] = {BUS_BRIDGE, BUS_HELPER, BUS_RULE_HELPER,
+                                        BUS_RULE_DO_HELPER};
+    int status = KITH_DONE;
+
+    for (size_t i = 0; status == KITH_DONE && i < sizeof(names) / sizeof(*names); i++) {
+        struct change request = {
+            .id = ask_fresh_id(), .kind = kind, .service = bytes_str(names[i])};
+
+        if (!bus_has_service(g->conn, names[i]))
+            continue;
+        kith_tell("%s %s", kind == COMMAND_KIND_STOP ? "stopping" : "starting", names[i]);
+        if (connection_request(g->conn, WIRE_CHANGE, &request, WIRE_CHANGED, &status))
+            status = wait_for_command(g->conn, &request.id, clock_now_us() + GROW_WAIT_US);
+    }
+    return status;
+}
+
+/* From one server with all streams to three without any. */
+static int empty_and_convert(struct grow *g)
+{
+    int status = change_helpers(g, COMMAND_KIND_STOP);
+
+    bus_renew(&g->bus);
+    if (status == KITH_DONE)
+        status = save_all(g);
+    if (status == KITH_DONE)
+        status = for_all(g, remove_one);
+    bus_close(&g->bus);
+    if (status == KITH_DONE)
+        status = convert(g);
+    if (status == KITH_DONE)
+        status = bus_open(&g->bus, g->conn);
+    if (status == KITH_DONE && !nats_server(g->bus.nats)->clustered)
+        return kith_failed("a server still runs standalone: see `kith why " BUS_SERVICE "`");
+    return status;
+}
+
+/* It is over, well or not, once the folder has no stream any more. */
+static int end_growth(struct grow *g, int status)
+{
+    if (grow_has_streams(g)) {
+        kith_tell("the missing streams are saved in %s: run the same command again to continue",
+                  g->directory);
+        return KITH_FAILED;
+    }
+    int ended = grow_release(g);
+
+    if (ended == KITH_DONE)
+        ended = change_helpers(g, COMMAND_KIND_START);
+    return status ? status : ended;
+}
+
+static int grow(struct grow *g)
+{
+    int made = file_make_directory(g->directory, 0700);
+    int status = made ? grow_cannot("make", g->directory, -made) : check_hosts(g);
+
+    if (status == KITH_DONE)
+        status = bus_open(&g->bus, g->conn);
+    bool single = status == KITH_DONE && !nats_server(g->bus.nats)->clustered;
+
+    if (single)
+        status = check_devices(g);
+    if (status == KITH_DONE)
+        status = grow_claim(g);
+    if (status) {
+        bus_close(&g->bus);
+        return status;
+    }
+    if (single)
+        status = empty_and_convert(g);
+    if (status == KITH_DONE)
+        status = grow_restore(g);
+    if (status == KITH_DONE)
+        bus_warn_of_version(&g->bus);
+    bus_close(&g->bus);
+    return end_growth(g, status);
+}
+
+int bus_grow(struct connection *conn, const char *directory, bool force)
+{
+    return grow(&(struct grow){.conn = conn, .directory = directory, .force = force});
+}

@@ -1,0 +1,301 @@
+/* The last step of `kith messages grow`: saved streams come back on three servers. */
+#include "addons/bus/server/bus_grow.h"
+#include "lib/os/file.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+/* In the description of a stream that has come back, until its files are gone: tells it from one of the same name that
+ * somebody has made meanwhile. */
+#define MARK "is being brought back by kith messages grow"
+
+/* Beside exit statuses. */
+enum { IS_BACK = -1, IN_THE_WAY = -2 };
+
+/* What an interrupted try has left, or an empty stream that somebody has made, makes room. */
+static int make_room(struct grow *g, const char *name)
+{
+    struct bus_refusal refusal;
+    char what[160];
+
+    snprintf(what, sizeof(what), "STREAM.INFO.%s", name);
+    json_t *info = bus_try(&g->bus, what, NULL, &refusal);
+    json_int_t messages =
+        json_integer_value(json_object_get(json_object_get(info, "state"), "messages"));
+    const char *text =
+        json_string_value(json_object_get(json_object_get(info, "config"), "description"));
+    bool ours = text && strcmp(text, MARK) == 0, queue = bus_is_queue(info);
+
+    json_decref(info);
+    if (!info)
+        return refusal.code == 404
+                   ? KITH_DONE
+                   : kith_failed("%s: the message bus does not report its contents", name);
+    if (!messages)
+        return bus_do(&g->bus, "STREAM.DELETE", name, NULL);
+    if (ours)
+        return IS_BACK;
+    kith_failed("%s was recreated meanwhile, and has messages. Restoring would replace them: save "
+                "the new ones with `kith receive %s`, then run `kith %s rm %s`",
+                name, name, queue ? "queue" : "stream", name);
+    return IN_THE_WAY;
+}
+
+static int send_chunks(struct grow *g, const char *to, FILE *file)
+{
+    struct bytes subject = bytes_str(to);
+    static uint8_t chunk[GROW_CHUNK];
+    struct nats_frame f;
+    size_t len;
+
+    do {
+        len = fread(chunk, 1, sizeof(chunk), file);
+        int r = nats_request(
+            g->bus.nats, (struct nats_message){.subject = subject, .payload = bytes_of(chunk, len)},
+            &f, clock_now_us() + GROW_WAIT_US);
+
+        if (r)
+            return bus_failed(&g->bus, r);
+        if (f.payload.len && memmem(f.payload.data, f.payload.len, "\"error\"", 7))
+            return kith_failed("it is refused: " BYTES_FMT, BYTES_ARG(f.payload));
+    } while (len);
+    return KITH_DONE;
+}
+
+static json_t *read_config(const struct grow *g, const char *name)
+{
+    struct buf path = {0};
+    json_t *ret = json_load_file(grow_path(&path, g, name, "json"), 0, NULL);
+
+    if (ret)
+        json_object_set_new(ret, "num_replicas", json_integer(BUS_SERVERS));
+    else
+        kith_failed("cannot read %s", buf_cstr(&path));
+    buf_deinit(&path);
+    return ret;
+}
+
+/* Servers keep the name for a try that was interrupted, although they know no such stream: that is removed. */
+static json_t *begin_restore(struct grow *g, const char *name, json_t *config)
+{
+    struct bus_refusal refusal;
+    char what[160], removal[160];
+
+    snprintf(what, sizeof(what), "STREAM.RESTORE.%s", name);
+    snprintf(removal, sizeof(removal), "STREAM.DELETE.%s", name);
+    for (;;) {
+        json_t *begun =
+            bus_try(&g->bus, what, json_pack("{s:O, s:{}}", "config", config, "state"), &refusal);
+
+        if (begun || !refusal.code)
+            return begun;
+        if (!strstr(refusal.text, "already in use") || clock_now_us() >= g->bus.until_us) {
+            kith_failed("%s cannot be restored: %s", name, refusal.text);
+            return NULL;
+        }
+        ask_pause();
+        if (make_room(g, name))
+            return NULL;
+        json_decref(bus_try(&g->bus, removal, NULL, &refusal));
+    }
+}
+
+static int restore(struct grow *g, const char *name, FILE *file)
+{
+    json_t *config = read_config(g, name);
+
+    if (!config)
+        return KITH_FAILED;
+    json_object_set_new(config, "description", json_string(MARK));
+    json_t *begun = begin_restore(g, name, config);
+    const char *to = json_string_value(json_object_get(begun, "deliver_subject"));
+    int status = to ? send_chunks(g, to, file) : KITH_FAILED;
+
+    json_decref(begun);
+    json_decref(config);
+    return status;
+}
+
+static bool is_everywhere(const json_t *info)
+{
+    const json_t *others = json_object_get(json_object_get(info, "cluster"), "replicas"), *one;
+    size_t i;
+
+    json_array_foreach(others, i, one)
+    {
+        if (!json_is_true(json_object_get(one, "current")))
+            return false;
+    }
+    return json_array_size(others) == BUS_SERVERS - 1;
+}
+
+/* Consumers come back with their stream, and the servers learn of them afterwards. */
+static bool has_consumers(struct grow *g, const char *name, const json_t *info)
+{
+    struct bus_refusal refusal;
+    char what[160];
+
+    snprintf(what, sizeof(what), "CONSUMER.NAMES.%s", name);
+    json_t *known = bus_try(&g->bus, what, NULL, &refusal);
+    bool ret = known && json_integer_value(json_object_get(known, "total")) >=
+                            json_integer_value(
+                                json_object_get(json_object_get(info, "state"), "consumer_count"));
+
+    json_decref(known);
+    return ret;
+}
+
+/* Until the other two servers have all of it: then the loss of one costs nothing. */
+static int wait_for_copies(struct grow *g, const char *name)
+{
+    struct bus_refusal refusal;
+    char what[160];
+
+    snprintf(what, sizeof(what), "STREAM.INFO.%s", name);
+    for (;;) {
+        json_t *info = bus_try(&g->bus, what, NULL, &refusal);
+        bool done = is_everywhere(info) && has_consumers(g, name, info);
+
+        json_decref(info);
+        if (done)
+            return KITH_DONE;
+        if (!info && refusal.code != 404) /* for a moment only the server that got it knows of it */
+            return refusal.code ? kith_failed("%s: %s", name, refusal.text) : KITH_FAILED;
+        if (clock_now_us() >= g->bus.until_us)
+            return kith_failed(
+                "%s is restored, but not on all three servers yet: its copy stays in %s", name,
+                g->directory);
+        ask_pause();
+    }
+}
+
+static int bring_back(struct grow *g, const char *name)
+{
+    struct buf path = {0}, other = {0};
+    FILE *file = fopen(grow_path(&path, g, name, "snapshot"), "r");
+    int status = file ? make_room(g, name) : grow_cannot("read", buf_cstr(&path), errno);
+
+    if (status == KITH_DONE)
+        status = restore(g, name, file);
+    else if (status == IS_BACK)
+        status = KITH_DONE;
+    int r = status ? 0 : file_replace(buf_cstr(&path), grow_path(&other, g, name, "restored"));
+
+    if (r)
+        status = grow_cannot("rename", buf_cstr(&path), -r);
+    if (file)
+        fclose(file);
+    buf_deinit(&path);
+    buf_deinit(&other);
+    return status == IN_THE_WAY ? KITH_DONE : status; /* its files stay, and the others go on */
+}
+
+static int finish_one(struct grow *g, const char *name)
+{
+    struct buf path = {0};
+
+    if (access(grow_path(&path, g, name, "json"), F_OK) != 0) { /* all but the last step is done */
+        unlink(grow_path(&path, g, name, "restored"));
+        buf_deinit(&path);
+        return KITH_DONE;
+    }
+    json_t *config = read_config(g, name);
+    int status = config ? wait_for_copies(g, name) : KITH_FAILED;
+
+    if (status == KITH_DONE) /* without the mark */
+        status = bus_do(&g->bus, "STREAM.UPDATE", name, json_incref(config));
+    json_decref(config);
+    if (status == KITH_DONE && (unlink(grow_path(&path, g, name, "json")) ||
+                                unlink(grow_path(&path, g, name, "restored"))))
+        status = grow_cannot("remove", buf_cstr(&path), errno);
+    buf_deinit(&path);
+    return status;
+}
+
+/* Calls `act` for each stream that has a file with this ending in the folder, and counts them. */
+static int for_saved(struct grow *g, const char *ending,
+                     int (*act)(struct grow *g, const char *name), unsigned *ret_n)
+{
+    DIR *folder = opendir(g->directory);
+    struct dirent *e;
+    int status = KITH_DONE;
+
+    if (!folder)
+        return grow_cannot("read", g->directory, errno);
+    for (*ret_n = 0; status == KITH_DONE && (e = readdir(folder));) {
+        char *end = strchr(e->d_name, '.');
+
+        if (!end || strcmp(end, ending) != 0)
+            continue;
+        *end = 0;
+        g->bus.until_us =
+            clock_now_us() +
+            GROW_START_MS * KITH_MS; /* new servers elect one leader after the other */
+        status = act(g, e->d_name);
+        ++*ret_n;
+    }
+    closedir(folder);
+    return status;
+}
+
+/* Not any other file of JSON that lies in the folder. */
+static bool is_config(const struct grow *g, const char *file, const char *end)
+{
+    struct buf path = {0};
+
+    buf_printf(&path, "%s/%s", g->directory, file);
+    json_t *config = json_load_file(buf_cstr(&path), 0, NULL);
+    const char *name = json_string_value(json_object_get(config, "name"));
+    bool ret = name && bytes_equal_str(bytes_of(file, (size_t)(end - file)), name) &&
+               json_object_get(config, "retention");
+
+    json_decref(config);
+    buf_deinit(&path);
+    return ret;
+}
+
+bool grow_has_streams(const struct grow *g)
+{
+    DIR *folder = opendir(g->directory);
+    const struct dirent *e;
+    bool ret = false;
+
+    while (folder && !ret && (e = readdir(folder))) {
+        const char *end = strchr(e->d_name, '.');
+
+        ret = end && (strcmp(end, ".snapshot") == 0 || strcmp(end, ".restored") == 0 ||
+                      (strcmp(end, ".json") == 0 && is_config(g, e->d_name, end)));
+    }
+    if (folder)
+        closedir(folder);
+    return ret;
+}
+
+/* Before all others: who sends with a delay makes their stream anew, once the queue that it sends to is there. */
+static int bring_back_delays(struct grow *g)
+{
+    struct buf path = {0};
+    bool saved = access(grow_path(&path, g, BUS_LATER, "snapshot"), F_OK) == 0;
+
+    buf_deinit(&path);
+    g->bus.until_us = clock_now_us() + GROW_START_MS * KITH_MS;
+    return saved ? bring_back(g, BUS_LATER) : KITH_DONE;
+}
+
+/* All take messages again before anybody waits for copies. */
+int grow_restore(struct grow *g)
+{
+    unsigned n = 0;
+    int status = bring_back_delays(g);
+
+    if (status == KITH_DONE)
+        status = for_saved(g, ".snapshot", bring_back, &n);
+    if (status == KITH_DONE)
+        status = for_saved(g, ".restored", finish_one, &n);
+    if (status == KITH_DONE)
+        kith_tell("the message bus has three servers; %u streams were restored", n);
+    return status;
+}

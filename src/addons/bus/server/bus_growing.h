@@ -1,0 +1,20 @@
+#ifndef KITH_BUS_GROWING_H
+#define KITH_BUS_GROWING_H
+/*
+ * While the message bus grows, its streams are closed, and then exist only as files in one directory. A key in the
+ * cluster records that from the first step to the last, even if the command is interrupted. It explains why streams are
+ * missing, and keeps a run with another directory from continuing without them.
+ *
+ * Its value is the id of the run, a space, and the directory's location for users to read.
+ */
+#include "core/control/services/bus.h" /* BUS_GROWING_KEY */
+
+struct connection;
+
+/* The value, in conn->mem. Empty: the bus does not grow, or that cannot be found out. It says nothing. */
+struct bytes bus_growing_read(struct connection *conn);
+struct bytes bus_growing_id(struct bytes value);
+struct bytes bus_growing_place(struct bytes value);
+void bus_growing_warn(struct bytes value); /* that streams are missing, unless it is empty */
+
+#endif

@@ -1,0 +1,189 @@
+#include "addons/bus/server/bus_meter.h"
+
+#include "addons/bus/nats/bus_link.h"
+#include "addons/bus/nats/nats_socket.h"
+#include "addons/bus/server/bus_metrics.h"
+#include "core/control/bus/bus_service.h"
+#include "core/control/services/bus.h"
+#include "core/control/services/bus_series.h"
+#include "core/pki/keys.h"
+#include "lib/os/file.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#define STEP_MS    10000 /* of the history, by the wall clock */
+#define AHEAD_MS   2000  /* of a step's end */
+#define ASK_MS     3000
+#define PAGE_MAX   (32u << 20) /* a consumer takes about 1 KiB of it */
+#define READ_BYTES 65536u
+#define KEY_MAX    65536u
+
+/* ---- asking ---- */
+
+/* Until the server closes the connection. */
+static bool read_answer(struct buf *ret, int fd)
+{
+    kith_time until_us = clock_now_us() + ASK_MS * KITH_MS;
+
+    for (kith_time left_us; ret->len < PAGE_MAX && (left_us = until_us - clock_now_us()) > 0;) {
+        if (poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, (int)(left_us / KITH_MS)) <= 0)
+            return false;
+        buf_reserve(ret, READ_BYTES);
+        ssize_t n = recv(fd, ret->data + ret->len, READ_BYTES, 0);
+
+        if (n <= 0)
+            return n == 0;
+        ret->len += (size_t)n;
+    }
+    return false;
+}
+
+/* Appends the secret path that the monitor's pages are below: the quoted value of BUS_MONITOR_FILE, if there is one. */
+static void add_monitor_path(struct buf *out)
+{
+    struct buf conf = {0};
+    const char *quote =
+        file_read(&conf, BUS_MONITOR_FILE, KEY_MAX) == 0 ? strchr(buf_cstr(&conf), '"') : NULL;
+
+    if (quote)
+        buf_append(out, quote + 1, strcspn(quote + 1, "\""));
+    buf_deinit(&conf);
+}
+
+/* By HTTP/1.0, whose answers come in one piece. NULL: none came, or it is no JSON, as refusals are not. */
+static json_t *get_page(const char *host, const char *port, const char *path)
+{
+    struct buf request = {0}, answer = {0};
+    int fd = -1;
+
+    buf_str(&request, "GET ");
+    add_monitor_path(&request);
+    buf_printf(&request, "%s HTTP/1.0\r\n\r\n", path);
+    bool whole = !nats_socket_connect(&fd, host, port, ASK_MS) &&
+                 send(fd, request.data, request.len, MSG_NOSIGNAL) == (ssize_t)request.len &&
+                 read_answer(&answer, fd);
+    const char *body = whole ? strstr(buf_cstr(&answer), "\r\n\r\n") : NULL;
+    json_t *page = body ? bus_metrics_page(body) : NULL;
+
+    if (fd >= 0)
+        close(fd);
+    buf_deinit(&request);
+    buf_deinit(&answer);
+    return page;
+}
+
+/* With the service's own key. NULL: it has none, or the server does not let it in. */
+static struct nats *open_server(const char *host, const json_t *varz, kith_time until_us)
+{
+    struct buf key = {0}, authority = {0}, server = {0}, why = {0};
+    struct nats *ret = NULL;
+
+    buf_printf(&server, strchr(host, ':') ? "[%s]:%d" : "%s:%d", host,
+               (int)json_number_value(json_object_get(varz, "port")));
+    struct bytes address = buf_bytes(&server);
+
+    if (!file_read(&key, BUS_METER_KEY, KEY_MAX) &&
+        !file_read(&authority, "authority.pem", KEY_MAX))
+        ret = nats_open(&(struct nats_config){.servers = &address,
+                                              .servers_n = 1,
+                                              .key = buf_bytes(&key),
+                                              .authority = buf_bytes(&authority),
+                                              .name = bytes_str(BUS_SERVICE)},
+                        until_us, &why);
+    keys_wipe(key.data, key.len);
+    buf_deinit(&key);
+    buf_deinit(&authority);
+    buf_deinit(&server);
+    buf_deinit(&why);
+    return ret;
+}
+
+struct questions {
+    struct bus_metrics *figures;
+    struct bus_workers workers[BUS_METRICS_WORKERS];
+    size_t workers_n; /* the question behind these is about dead letters */
+};
+
+static void take_answer(void *arg, size_t i, const struct nats_frame *answer)
+{
+    struct questions *q = arg;
+    struct bus_refusal refusal;
+    json_t *info = bus_accept(answer->payload, &refusal);
+
+    if (i < q->workers_n)
+        bus_metrics_taken(&q->workers[i], info);
+    else
+        bus_metrics_count_dead(q->figures, info);
+    json_decref(info);
+}
+
+/* For what the pages lack. While queues are empty and nothing dies there is no connection. */
+static void ask_jetstream(struct bus_metrics *f, const char *host, json_t *jsz, const json_t *varz,
+                          struct arena *mem)
+{
+    struct questions q = {.figures = f};
+    struct nats_message requests[BUS_METRICS_WORKERS + 1];
+    kith_time until_us = clock_now_us() + ASK_MS * KITH_MS;
+    size_t count = q.workers_n = bus_metrics_lack_taken(q.workers, jsz, varz, mem);
+
+    for (size_t i = 0; i < count; i++)
+        requests[i] = (struct nats_message){.subject = bytes_str(q.workers[i].subject)};
+    if (bus_metrics_lack_dead(f, jsz))
+        requests[count++] =
+            (struct nats_message){.subject = bytes_str("$JS.API.STREAM.INFO." BUS_DEAD),
+                                  .payload = bytes_str("{\"subjects_filter\": \">\"}")};
+    struct nats *n = count ? open_server(host, varz, until_us) : NULL;
+
+    if (n) /* what is not answered stays a gap */
+        (void)nats_request_all(n, requests, count, take_answer, &q, until_us);
+    nats_close(n);
+}
+
+/* ---- telling ---- */
+
+/* Whole or not at all, but not synced: it is of use for seconds. With a full disk there is a gap. */
+static void leave_sample(const struct history_values *sample)
+{
+    struct buf out = {0};
+    int fd = open(BUS_SERIES_FILE ".new", O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+
+    history_values_encode(&out, sample);
+    bool written = fd >= 0 && write(fd, out.data, out.len) == (ssize_t)out.len;
+
+    if (fd >= 0 && close(fd) == 0 && written)
+        rename(BUS_SERIES_FILE ".new", BUS_SERIES_FILE);
+    buf_deinit(&out);
+}
+
+static void measure(struct bus_metrics *f, const char *host, const char *port)
+{
+    struct arena mem = {0};
+    json_t *jsz = get_page(host, port, BUS_METRICS_JSZ);
+    kith_time now_us = clock_now_us();
+    json_t *varz = jsz ? get_page(host, port, BUS_METRICS_VARZ) : NULL;
+
+    if (varz) {
+        ask_jetstream(f, host, jsz, varz, &mem);
+        struct history_values sample = bus_metrics_sample(f, jsz, varz, now_us, &mem);
+
+        sample.from_ms = clock_wall_us() / KITH_MS;
+        leave_sample(&sample);
+    }
+    json_decref(jsz);
+    json_decref(varz);
+    arena_deinit(&mem);
+}
+
+void bus_meter_run(const char *host, const char *port, int pidfd)
+{
+    struct bus_metrics f = {0};
+    struct pollfd server = {.fd = pidfd, .events = POLLIN};
+
+    while (poll(&server, 1, (int)(STEP_MS - (clock_wall_us() / KITH_MS + AHEAD_MS) % STEP_MS)) <= 0)
+        measure(&f, host, port);
+    bus_metrics_deinit(&f);
+}

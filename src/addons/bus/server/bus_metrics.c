@@ -1,0 +1,299 @@
+#include "addons/bus/server/bus_metrics.h"
+
+#include "addons/bus/nats/bus_link.h"
+#include "core/control/services/bus_series.h"
+#include "core/wire/wire_metric.h"
+#include "lib/base/subject.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define NAME_MAX_BYTES 200    /* so that the history takes the names of its series */
+#define ONE            1000u  /* counts are in thousandths */
+#define EXACT_MAX      0x1p53 /* of whole numbers in a double */
+#define TAKEN          "num_ack_pending"
+#define DEAD_PREFIX    "dead."
+
+static json_int_t number_in(const json_t *object, const char *name)
+{
+    double value = json_number_value(json_object_get(object, name));
+
+    return value > 0 && value < EXACT_MAX ? (json_int_t)value : 0;
+}
+
+/* Servers write "no limit" as 2^64 - 1, for which jansson would refuse the whole page if it read integers. */
+json_t *bus_metrics_page(const char *text)
+{
+    return json_loads(text, JSON_DECODE_INT_AS_REAL, NULL);
+}
+
+void bus_metrics_deinit(struct bus_metrics *f)
+{
+    json_decref(f->stored);
+    json_decref(f->dead);
+    *f = (struct bus_metrics){0};
+}
+
+/* ---- which streams ---- */
+
+struct stream {
+    const char *name;
+    const json_t *detail, *state;
+    enum {
+        STREAM_DEAD,
+        STREAM_QUEUE,
+        STREAM_OTHER
+    } kind; /* in the order in which they get series */
+};
+
+static bool has_figures(const char *name)
+{
+    return name && strlen(name) <= NAME_MAX_BYTES && subject_is_stream(bytes_str(name)) &&
+           (!bus_is_own(name) || strcmp(name, BUS_DEAD) == 0);
+}
+
+static int by_kind_and_name(const void *a, const void *b)
+{
+    const struct stream *x = a, *y = b;
+
+    return x->kind != y->kind ? (int)x->kind - (int)y->kind : strcmp(x->name, y->name);
+}
+
+/* Those of the account that Kith's users are in. */
+static const json_t *details_of(const json_t *jsz)
+{
+    const json_t *account;
+    size_t i;
+
+    json_array_foreach(json_object_get(jsz, "account_details"), i, account)
+    {
+        const char *name = json_string_value(json_object_get(account, "name"));
+
+        if (name && strcmp(name, "APP") == 0)
+            return json_object_get(account, "stream_detail");
+    }
+    return NULL;
+}
+
+static struct stream *streams_of(const json_t *jsz, size_t *ret_n, struct arena *mem)
+{
+    const json_t *details = details_of(jsz), *detail;
+    struct stream *all = arena_array(mem, json_array_size(details) + 1, sizeof(*all));
+    size_t i, n = 0;
+
+    json_array_foreach(details, i, detail)
+    {
+        const char *name = json_string_value(json_object_get(detail, "name"));
+
+        if (has_figures(name))
+            all[n++] = (struct stream){.name = name,
+                                       .detail = detail,
+                                       .state = json_object_get(detail, "state"),
+                                       .kind = strcmp(name, BUS_DEAD) == 0 ? STREAM_DEAD
+                                               : bus_is_queue(detail)      ? STREAM_QUEUE
+                                                                           : STREAM_OTHER};
+    }
+    qsort(all, n, sizeof(*all), by_kind_and_name);
+    *ret_n = n;
+    return all;
+}
+
+static bool is_led(const struct stream *s)
+{
+    const json_t *cluster = json_object_get(s->detail, "cluster");
+
+    return !cluster || json_string_length(json_object_get(cluster, "leader")) > 0;
+}
+
+/* ---- dead letters ---- */
+
+bool bus_metrics_lack_dead(struct bus_metrics *f, const json_t *jsz)
+{
+    struct arena mem = {0};
+    size_t n;
+    const struct stream *first = streams_of(jsz, &n, &mem);
+    const json_t *state = n && first->kind == STREAM_DEAD ? first->state : NULL;
+    json_int_t messages = number_in(state, "messages"), last = number_in(state, "last_seq");
+
+    arena_deinit(&mem);
+    if (!f->dead || messages != f->dead_messages || last != f->dead_last) {
+        json_decref(f->dead);
+        f->dead = messages ? NULL : json_object();
+    }
+    f->dead_messages = messages;
+    f->dead_last = last;
+    return !f->dead;
+}
+
+/* Their subjects are dead.STREAM.CONSUMER.SUBJECT. Of very many, servers name only a part: that counts nothing. */
+void bus_metrics_count_dead(struct bus_metrics *f, const json_t *info)
+{
+    const json_t *state = json_object_get(info, "state"), *count;
+    json_t *subjects = json_object_get(state, "subjects");
+    const char *subject;
+
+    json_decref(f->dead);
+    f->dead = NULL;
+    if (!state || (json_int_t)json_object_size(subjects) < number_in(state, "num_subjects"))
+        return;
+    f->dead = json_object();
+    json_object_foreach(subjects, subject, count)
+    {
+        if (strncmp(subject, DEAD_PREFIX, strlen(DEAD_PREFIX)) != 0)
+            continue;
+        const char *name = subject + strlen(DEAD_PREFIX);
+        size_t len = strcspn(name, ".");
+        json_int_t before = json_integer_value(json_object_getn(f->dead, name, len));
+
+        json_object_setn_new(f->dead, name, len, json_integer(before + json_integer_value(count)));
+    }
+}
+
+/* ---- what workers have taken ---- */
+
+static bool is_led_elsewhere(const json_t *consumer, const json_t *varz)
+{
+    const json_t *cluster = json_object_get(consumer, "cluster");
+
+    return cluster &&
+           !json_equal(json_object_get(cluster, "leader"), json_object_get(varz, "server_name"));
+}
+
+size_t bus_metrics_lack_taken(struct bus_workers *ret, json_t *jsz, const json_t *varz,
+                              struct arena *mem)
+{
+    size_t n, i, count = 0;
+    const struct stream *all = streams_of(jsz, &n, mem);
+    json_t *consumer;
+
+    for (const struct stream *s = all; s < all + n && s < all + BUS_SERIES_STREAMS; s++) {
+        if (s->kind != STREAM_QUEUE || !number_in(s->state, "messages") || !is_led(s))
+            continue;
+        json_array_foreach(json_object_get(s->detail, "consumer_detail"), i, consumer)
+        {
+            const char *name = json_string_value(json_object_get(consumer, "name"));
+
+            if (!is_led_elsewhere(consumer, varz))
+                continue;
+            json_object_del(consumer, TAKEN);
+            if (name && count < BUS_METRICS_WORKERS)
+                ret[count++] = (struct bus_workers){
+                    arena_printf(mem, "$JS.API.CONSUMER.INFO.%s.%s", s->name, name), consumer};
+        }
+    }
+    return count;
+}
+
+void bus_metrics_taken(const struct bus_workers *w, const json_t *info)
+{
+    if (json_object_get(info, TAKEN))
+        json_object_set(w->detail, TAKEN, json_object_get(info, TAKEN));
+}
+
+/* ---- a sample ---- */
+
+struct sample {
+    struct history_values_series *series;
+    uint32_t count;
+    struct arena *mem;
+};
+
+static void tell(struct sample *w, const char *series, enum figure_unit unit, uint64_t value)
+{
+    uint64_t *kept = arena_alloc(w->mem, sizeof(*kept));
+
+    *kept = value == METRIC_UNKNOWN ? 0 : value + 1;
+    w->series[w->count++] = (struct history_values_series){
+        .series = bytes_str(series), .unit = unit, .values = kept, .values_n = 1};
+}
+
+static void tell_of(struct sample *w, const struct stream *s, const char *figure,
+                    enum figure_unit unit, uint64_t value)
+{
+    tell(w,
+         arena_printf(w->mem, "%s/%s/%s", s->kind == STREAM_QUEUE ? "queue" : "stream", s->name,
+                      figure),
+         unit, is_led(s) ? value : METRIC_UNKNOWN);
+}
+
+static uint64_t count_in(const json_t *object, const char *name)
+{
+    return ONE * (uint64_t)number_in(object, name);
+}
+
+/* All that a queue has is either taken or waits, also where it has no consumer. */
+static void tell_queue(struct sample *w, const struct stream *s)
+{
+    uint64_t messages = count_in(s->state, "messages"), taken = 0;
+    bool known = true;
+    const json_t *consumer;
+    size_t i;
+
+    json_array_foreach(json_object_get(s->detail, "consumer_detail"), i, consumer)
+    {
+        known = known && json_object_get(consumer, TAKEN);
+        taken += count_in(consumer, TAKEN);
+    }
+    if (taken > messages) /* they were looked at one after the other */
+        taken = messages;
+    tell_of(w, s, "waiting", FIGURE_UNIT_COUNT, known ? messages - taken : METRIC_UNKNOWN);
+    tell_of(w, s, "taken", FIGURE_UNIT_COUNT, known ? taken : METRIC_UNKNOWN);
+}
+
+/* Not known of one that is new, or was made anew. */
+static uint64_t rate_in(const struct bus_metrics *f, const struct stream *s, kith_time now_us)
+{
+    const json_t *before = json_object_get(f->stored, s->name);
+    json_int_t more = number_in(s->state, "last_seq") - json_integer_value(before);
+    kith_time since_ms = (now_us - f->at_us) / KITH_MS;
+
+    return before && more >= 0 && since_ms > 0 ? (uint64_t)more * ONE * 1000 / (uint64_t)since_ms
+                                               : METRIC_UNKNOWN;
+}
+
+static void tell_stream(struct sample *w, const struct bus_metrics *f, const struct stream *s,
+                        kith_time now_us)
+{
+    if (s->kind == STREAM_QUEUE)
+        tell_queue(w, s);
+    else
+        tell_of(w, s, "messages", FIGURE_UNIT_COUNT, count_in(s->state, "messages"));
+    if (s->kind != STREAM_DEAD)
+        tell_of(w, s, "dead", FIGURE_UNIT_COUNT,
+                f->dead ? count_in(f->dead, s->name) : METRIC_UNKNOWN);
+    tell_of(w, s, "bytes", FIGURE_UNIT_BYTES, (uint64_t)number_in(s->state, "bytes"));
+    tell_of(w, s, "in", FIGURE_UNIT_PER_SECOND, rate_in(f, s, now_us));
+}
+
+static void tell_server(struct sample *w, const json_t *jsz, const json_t *varz, size_t left_out)
+{
+    uint64_t used = (uint64_t)number_in(jsz, "storage");
+    uint64_t most = (uint64_t)number_in(json_object_get(jsz, "config"), "max_storage");
+
+    tell(w, "connections", FIGURE_UNIT_COUNT,
+         varz ? count_in(varz, "connections") : METRIC_UNKNOWN);
+    tell(w, "store", FIGURE_UNIT_BYTES, jsz ? used : METRIC_UNKNOWN);
+    tell(w, "store_used", FIGURE_UNIT_PERCENT, most ? used * 100 * ONE / most : METRIC_UNKNOWN);
+    tell(w, "left_out", FIGURE_UNIT_COUNT, jsz ? ONE * left_out : METRIC_UNKNOWN);
+}
+
+struct history_values bus_metrics_sample(struct bus_metrics *f, const json_t *jsz,
+                                         const json_t *varz, kith_time now_us, struct arena *mem)
+{
+    struct sample w = {.series = arena_array(mem, BUS_SERIES_MAX, sizeof(*w.series)), .mem = mem};
+    json_t *stored = json_object();
+    size_t n;
+    const struct stream *all = streams_of(jsz, &n, mem);
+    size_t kept = n < BUS_SERIES_STREAMS ? n : BUS_SERIES_STREAMS;
+
+    tell_server(&w, jsz, varz, n - kept);
+    for (const struct stream *s = all; s < all + kept; s++) {
+        tell_stream(&w, f, s, now_us);
+        if (is_led(s)) /* else what it catches up on would count as new */
+            json_object_set_new(stored, s->name, json_integer(number_in(s->state, "last_seq")));
+    }
+    json_decref(f->stored);
+    f->stored = stored;
+    f->at_us = now_us;
+    return (struct history_values){.steps = 1, .series = w.series, .series_n = w.count};
+}

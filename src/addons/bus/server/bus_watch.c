@@ -1,0 +1,207 @@
+/*
+ * `kith messages watch`: becomes a server of the message bus, and leaves a process beside it that ends connections
+ * which lead nowhere.
+ *
+ * nats-server 2.9 does not ask whether the other end is there as long as it has something to send to it. So it goes on
+ * handing requests to a server or a worker whose host fell silent, until TCP gives up after a quarter of an hour; and
+ * to a server that hangs, for ever. It has no setting for that. Taking a route out of its file is no way either: a
+ * reload may keep that route's subscriptions for good.
+ *
+ * Hence this takes copies of its sockets (pidfd_getfd), and has the kernel give up whoever is silent. When the server
+ * itself stands still they are shut down, so that clients and the other servers go on without it. It is not killed:
+ * when it wakes it connects again.
+ *
+ * A second process measures the server (bus_meter.h), so that waiting for figures never delays the watch.
+ */
+#include "addons/bus/nats/bus_link.h"
+#include "addons/bus/nats/nats_socket.h"
+#include "addons/bus/server/bus_meter.h"
+#include "core/control/bus/bus_service.h"
+#include "lib/base/default_ports.h"
+#include "lib/os/spawn.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <netinet/in.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/pidfd.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#define STEP_MS 1000
+#define STILL_STEPS                                                                                \
+    4 /* without an answer. Counted, not timed: a pause of the whole host is one step */
+#define TEND_STEPS 4 /* between two looks at its sockets */
+
+struct server {
+    pid_t pid;
+    int pidfd;
+    char host[256];
+    const char *port; /* of its HTTP */
+};
+
+/* 0: it is no socket of TCP. */
+static unsigned port_of(int fd)
+{
+    union {
+        struct sockaddr any;
+        struct sockaddr_in v4;
+        struct sockaddr_in6 v6;
+    } at = {0};
+    socklen_t size = sizeof(at);
+
+    if (getsockname(fd, &at.any, &size))
+        return 0;
+    if (at.any.sa_family == AF_INET6)
+        return ntohs(at.v6.sin6_port);
+    return at.any.sa_family == AF_INET ? ntohs(at.v4.sin_port) : 0;
+}
+
+/* What a listener has, its connections get. Devices and browsers are far away, and keep the kernel's patience. */
+static void limit_silence(int fd, unsigned port)
+{
+    if (port != PORT_BUS_MQTT && port != PORT_BUS_WEBSOCKET)
+        nats_socket_prepare(fd, NATS_SILENT_S);
+}
+
+static void hang_up(int fd, unsigned port)
+{
+    int listens = 1;
+    socklen_t size = sizeof(listens);
+
+    (void)port;
+    if (getsockopt(fd, SOL_SOCKET, SO_ACCEPTCONN, &listens, &size) == 0 && !listens)
+        shutdown(fd, SHUT_RDWR);
+}
+
+/* 0, or errno: they cannot be had. */
+static int for_sockets(const struct server *s, void (*act)(int fd, unsigned port))
+{
+    char path[48];
+    int error = 0;
+
+    snprintf(path, sizeof(path), "/proc/%d/fd", (int)s->pid);
+    DIR *all = opendir(path);
+
+    if (!all)
+        return errno;
+    for (const struct dirent *e; !error && (e = readdir(all)) != NULL;) {
+        char target[8];
+
+        if (readlinkat(dirfd(all), e->d_name, target, sizeof(target)) != sizeof(target) ||
+            memcmp(target, "socket:[", sizeof(target)) != 0)
+            continue;
+        int fd = pidfd_getfd(s->pidfd, (int)strtol(e->d_name, NULL, 10), 0);
+
+        if (fd < 0) {
+            error = errno == EBADF ? 0 : errno; /* that one was closed meanwhile */
+            continue;
+        }
+        unsigned port = port_of(fd);
+
+        if (port)
+            act(fd, port);
+        close(fd);
+    }
+    closedir(all);
+    return error;
+}
+
+/* Its first page needs no lock and no disk. One that does not listen is starting or ending. */
+static bool stands_still(const struct server *s)
+{
+    static const char request[] = "HEAD / HTTP/1.0\r\n\r\n";
+    struct pollfd p = {.events = POLLIN};
+    bool still = !nats_socket_connect(&p.fd, s->host, s->port, STEP_MS) &&
+                 send(p.fd, request, sizeof(request) - 1, MSG_NOSIGNAL) > 0;
+
+    for (int step = 0; still && step < STILL_STEPS; step++)
+        still = poll(&p, 1, STEP_MS) == 0;
+    if (p.fd >= 0)
+        close(p.fd);
+    return still;
+}
+
+static bool has_ended(const struct server *s, int within_ms)
+{
+    return poll(&(struct pollfd){.fd = s->pidfd, .events = POLLIN}, 1, within_ms) > 0;
+}
+
+static void cannot(int error)
+{
+    kith_tell("kith: cannot watch the server's connections (%s): a connection to an unresponsive "
+              "host stays open until TCP times out",
+              strerror(error));
+}
+
+static void watch(const struct server *s)
+{
+    bool stood = false;
+    int error = 0;
+
+    for (unsigned step = 0; !error && !has_ended(s, STEP_MS); step++) {
+        bool still = stands_still(s);
+
+        if (still && !stood)
+            kith_tell("kith: the server hangs: its connections are closed, so that clients and the "
+                      "other servers continue without it");
+        if (still || step % TEND_STEPS == 0)
+            error = for_sockets(s, still ? hang_up : limit_silence);
+        stood = still;
+    }
+    if (error && !has_ended(s, STEP_MS))
+        cannot(error);
+}
+
+static void meter(const struct server *s)
+{
+    bus_meter_run(s->host, s->port, s->pidfd);
+}
+
+/* The server does not depend on any of this. */
+static pid_t leave(const struct server *s, void (*work)(const struct server *s))
+{
+    pid_t child = s->pidfd < 0 ? -1 : spawn_fork(/* death_signal= */ 0);
+
+    if (child == 0) {
+        signal(SIGHUP, SIG_IGN); /* they are meant for the server */
+        signal(SIGTERM, SIG_IGN);
+        work(s);
+        _exit(0);
+    }
+    return child;
+}
+
+static void leave_watcher(struct server *s)
+{
+    s->pid = getpid();
+    s->pidfd = pidfd_open(s->pid, 0);
+    pid_t watcher = leave(s, watch);
+
+    if (watcher < 0)
+        cannot(errno);
+    else
+        prctl(PR_SET_PTRACER, watcher); /* where Yama lets only ancestors do it */
+}
+
+int bus_watch(const char *address, char *const *argv)
+{
+    struct server s;
+
+    if (!nats_socket_address(bytes_str(address), s.host, sizeof(s.host), &s.port))
+        return kith_misused("%s is not ADDR:PORT", address);
+    leave_watcher(&s);
+    if (leave(&s, meter) < 0)
+        kith_tell(
+            "kith: cannot monitor the server: this host has no metrics for queues and streams");
+    signal(SIGPIPE, SIG_DFL);
+    execvp(argv[0], argv);
+    if (errno == ENOENT && strcmp(argv[0], "nats-server") == 0)
+        return kith_failed(
+            "cannot run nats-server: /usr/share/kith/get-nats-server installs it on this host");
+    return kith_failed("cannot run %s: %s", argv[0], strerror(errno));
+}

@@ -1,0 +1,306 @@
+/*
+ * `kith messages join`: topics of `kith publish` and subjects of the message bus of the same name are one. The service
+ * BUS_TOPICS passes messages on, one way by each of two processes: so neither waits for what the other one does.
+ *
+ * Nothing goes in circles. What came from the bus is marked as such in Kith and not sent to who passes on to the bus;
+ * what came from Kith has the header FROM_KITH there, and is not taken back. Of several who pass on from the bus one
+ * gets each message (a queue group); to the bus there is only one at a time (partition: quorum).
+ *
+ * The daemon's socket is root's: both open it, then are nobody. Whoever loses a connection ends, and is started again.
+ */
+#include "addons/bus/nats/bus_link.h"
+#include "lib/base/own_user.h"
+#include "lib/base/subject.h"
+#include "lib/os/spawn.h"
+
+#include <grp.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define FROM_KITH "Kith-Topic"
+#define PATTERNS  (BUS_SPEC_SUBSCRIBE_MAX_ITEMS / 2) /* each may be two subjects */
+#define LEASE_MS  10000
+#define RENEW_US  (3 * KITH_SEC)
+#define FLUSH_US  (10 * KITH_SEC)
+#define TOGETHER  PUBLISH_PAYLOADS_MAX_ITEMS
+#define BYTES_MAX (1u << 20) /* of one request to the peer */
+#define QUIET_US  (60 * KITH_SEC)
+
+#define TEXT(s)                                                                                    \
+    {                                                                                              \
+        (const uint8_t *)(s), sizeof(s) - 1                                                        \
+    }
+
+/* ---- joining ---- */
+
+/* The subjects of all patterns: deploy.# is deploy.> and deploy. */
+static int read_patterns(struct connection *conn, struct bus_topics topics,
+                         struct bytes ret[BUS_SPEC_SUBSCRIBE_MAX_ITEMS], uint32_t *ret_n)
+{
+    struct buf subject = {0};
+    int status = KITH_DONE;
+
+    *ret_n = 0;
+    for (uint32_t i = 0; status == KITH_DONE && i < topics.count; i++) {
+        const char *word = topics.patterns[i];
+
+        if (!subject_of_pattern(&subject, bytes_str(word))) {
+            status = kith_misused("%s does not map to subjects of the message bus; start with a "
+                                  "word, and use # only at the end: deploy.#",
+                                  word);
+            break;
+        }
+        struct bytes all = arena_bytes(conn->mem, buf_bytes(&subject));
+
+        ret[(*ret_n)++] = all;
+        if (all.data[all.len - 1] == '>')
+            ret[(*ret_n)++] = bytes_of(all.data, all.len - 2);
+    }
+    buf_deinit(&subject);
+    return status;
+}
+
+int bus_topics_join(struct connection *conn, struct bus_topics topics)
+{
+    static const struct pair env[] = {{TEXT("KITH_MESSAGES"), TEXT(".")},
+                                      {TEXT("KITH_MESSAGES_NAME"), TEXT(BUS_TOPICS)}};
+    struct bytes subjects[BUS_SPEC_SUBSCRIBE_MAX_ITEMS], argv[3 + PATTERNS];
+    uint32_t n, argv_n = 1; /* the program itself is filled in */
+    int status = read_patterns(conn, topics, subjects, &n);
+
+    if (status)
+        return status;
+    argv[argv_n++] = bytes_str("messages");
+    argv[argv_n++] = bytes_str("pass");
+    for (uint32_t i = 0; i < topics.count; i++)
+        argv[argv_n++] = bytes_str(topics.patterns[i]);
+    return bus_run_own(conn,
+                       &(struct service_spec){
+                           .name = bytes_str(BUS_TOPICS),
+                           .user = bytes_str("root"), /* of whom it is rid soon */
+                           .partition = PARTITION_QUORUM,
+                           .stop = {.grace_ms = 2000}, /* after a loss the next one waits for it */
+                           .env = env,
+                           .env_n = 2,
+                           .bus = {.uses = true,
+                                   .publish = subjects,
+                                   .publish_n = n,
+                                   .subscribe = subjects,
+                                   .subscribe_n = n}},
+                       argv, argv_n);
+}
+
+/* ---- passing on ---- */
+
+int bus_own_peer(struct connection *conn)
+{
+    struct ask a = connection_try(conn, WIRE_PING, &(struct ping){0}, ASK_TIMEOUT_MS);
+
+    return a.result == KITH_CLIENT_OK ? KITH_DONE
+                                      : kith_failed("%s", kith_client_why(conn->client));
+}
+
+int bus_drop_root(const char *service)
+{
+    uint32_t id = own_user_builtin(bytes_str(service));
+
+    if (geteuid() == 0 &&
+        (setgroups(0, NULL) || setgid(id) || setuid(id) || prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0)))
+        return kith_failed("cannot change to the user id of %s", service);
+    return KITH_DONE;
+}
+
+/* What cannot pass is said once a minute at most. */
+static void tell_lost(const struct bytes *name, const char *why)
+{
+    static kith_time next_us;
+
+    if (clock_now_us() < next_us)
+        return;
+    next_us = clock_now_us() + QUIET_US;
+    kith_tell(BYTES_FMT " is not forwarded: %s", BYTES_ARG(*name), why);
+}
+
+/* ---- to the bus ---- */
+
+static void post(struct bus_link *b, const struct topic_delivery *d)
+{
+    struct buf subject = {0}, headers = {0};
+
+    for (size_t i = 0; i < d->topic.len; i++)
+        buf_byte(&subject, d->topic.data[i] == '/' ? '.' : d->topic.data[i]);
+    buf_printf(&headers, FROM_KITH ": " BYTES_FMT "\r\n", BYTES_ARG(d->origin_name));
+    bus_trace_write(&headers, traceparent_of(&d->trace));
+    if (subject_ok(buf_bytes(&subject)))
+        nats_post(b->nats,
+                  (struct nats_message){.subject = buf_bytes(&subject),
+                                        .headers = buf_bytes(&headers),
+                                        .payload = d->payload},
+                  /* token= */ 0);
+    else
+        tell_lost(&d->topic, "a subject cannot contain spaces or quotes");
+    buf_deinit(&subject);
+    buf_deinit(&headers);
+}
+
+/* False: a connection is lost. */
+static bool take_from_kith(struct connection *conn, struct bus_link *b, const struct ask *a,
+                           uint64_t *taken)
+{
+    struct nats_frame f;
+
+    if (a->result != KITH_CLIENT_OK && a->result != KITH_CLIENT_TIMEOUT)
+        return false;
+    if (a->result == KITH_CLIENT_OK && a->kind == WIRE_DELIVERY) {
+        const struct delivery *d = a->answer;
+
+        for (uint32_t i = 0; i < d->messages_n; i++)
+            post(b, &d->messages[i]);
+        *taken += d->messages_n;
+        if (nats_flush(b->nats, clock_now_us() + FLUSH_US))
+            return false;
+        connection_send(conn, WIRE_TAKEN, &(struct taken){.subscription = 1, .count = *taken});
+    }
+    return nats_next(b->nats, &f, /* until_us= */ 0) != NATS_LOST; /* which answers its server */
+}
+
+static int pass_to_bus(struct connection *conn, struct bus_topics topics, struct bus_link *b)
+{
+    struct bytes patterns[SUBSCRIBE_PATTERNS_MAX_ITEMS];
+    struct subscribe request = {.subscription = 1,
+                                .patterns = patterns,
+                                .patterns_n = topics.count,
+                                .lease_ms = LEASE_MS,
+                                .for_bus = true};
+    kith_time renew_us = clock_now_us() + RENEW_US;
+    uint64_t taken = 0;
+    int status;
+
+    for (uint32_t i = 0; i < topics.count; i++)
+        patterns[i] = bytes_str(topics.patterns[i]);
+    const struct subscribed *is =
+        connection_request(conn, WIRE_SUBSCRIBE, &request, WIRE_SUBSCRIBED, &status);
+
+    if (!is)
+        return status;
+    if (!is->for_bus)
+        return kith_failed("the daemon of this host is too old: messages would loop");
+    for (;;) {
+        struct ask a = connection_receive(conn, renew_us);
+
+        if (!take_from_kith(conn, b, &a, &taken))
+            return kith_failed("a connection was lost");
+        arena_reset(conn->mem);
+        if (clock_now_us() < renew_us)
+            continue;
+        connection_send(conn, WIRE_SUBSCRIBE, &request);
+        renew_us = clock_now_us() + RENEW_US;
+        if (waitpid(-1, NULL, WNOHANG) > 0)
+            return kith_failed("the reverse forwarder has exited");
+    }
+}
+
+/* ---- from the bus ---- */
+
+struct inward { /* messages of one topic and trace that go to the peer at once */
+    struct connection *conn;
+    struct arena mem;
+    struct bytes topic, payloads[TOGETHER];
+    struct ulid trace;
+    uint32_t n;
+    size_t bytes;
+};
+
+static int publish(struct inward *w)
+{
+    struct publish request = {.topic = w->topic,
+                              .payloads = w->payloads,
+                              .payloads_n = w->n,
+                              .bus = true,
+                              .trace = w->trace};
+    int status = KITH_DONE;
+    const struct published *says =
+        w->n ? connection_request(w->conn, WIRE_PUBLISH, &request, WIRE_PUBLISHED, &status) : NULL;
+
+    if (says && says->dropped)
+        tell_lost(&w->topic, "this host exceeded its publish rate limit");
+    w->n = 0;
+    w->bytes = 0;
+    arena_reset(&w->mem);
+    arena_reset(w->conn->mem);
+    return status;
+}
+
+static int take_from_bus(struct inward *w, const struct nats_frame *f)
+{
+    struct ulid trace = traceparent_id(bytes_str(bus_trace_read(f).s));
+    int status = KITH_DONE;
+
+    if (nats_frame_header(nats_frame_lines(f->headers), FROM_KITH).len)
+        return status;
+    if (f->payload.len > PUBLISH_PAYLOADS_MAX || f->subject.len > PUBLISH_TOPIC_MAX) {
+        tell_lost(&f->subject, "a topic's messages are limited to 64 KiB");
+        return status;
+    }
+    if (memchr(f->subject.data, '/', f->subject.len)) { /* rights on the bus took it for a letter */
+        tell_lost(&f->subject, "a / would separate words in a topic");
+        return status;
+    }
+    if (w->n == TOGETHER || w->bytes + f->payload.len > BYTES_MAX ||
+        (w->n && !(bytes_equal(w->topic, f->subject) && ulid_equal(&w->trace, &trace))))
+        status = publish(w);
+    w->trace = trace;
+    if (!w->n)
+        w->topic = arena_bytes(&w->mem, f->subject);
+    w->payloads[w->n++] = arena_bytes(&w->mem, f->payload);
+    w->bytes += f->payload.len;
+    return status;
+}
+
+static int pass_from_bus(struct connection *conn, struct bus_topics topics, struct bus_link *b)
+{
+    static struct inward w; /* too large for the stack */
+    struct bytes subjects[BUS_SPEC_SUBSCRIBE_MAX_ITEMS];
+    uint32_t n;
+    int status = read_patterns(conn, topics, subjects, &n);
+
+    w.conn = conn;
+    for (uint32_t i = 0; status == KITH_DONE && i < n; i++)
+        nats_subscribe(b->nats, arena_str(conn->mem, subjects[i]), BUS_TOPICS);
+    while (status == KITH_DONE) {
+        struct nats_frame f;
+        int r = nats_next(b->nats, &f, w.n ? 0 : clock_now_us() + KITH_MIN);
+
+        if (r == 0)
+            status = take_from_bus(&w, &f);
+        else if (r == NATS_LATE)
+            status = publish(&w);
+        else
+            status = bus_failed(b, r);
+    }
+    return status;
+}
+
+int bus_topics_pass(struct connection *conn, struct bus_topics topics)
+{
+    pid_t parent = getpid(), back = spawn_fork(/* death_signal= */ 0);
+    struct bus_link b = {0};
+    int status = back < 0 ? kith_failed("cannot start the reverse forwarder") : bus_own_peer(conn);
+
+    if (status == KITH_DONE)
+        status = bus_open(&b, conn);
+    if (status == KITH_DONE)
+        status = bus_drop_root(BUS_TOPICS);
+    if (status == KITH_DONE && !back) { /* only now: who becomes another loses this */
+        status = spawn_die_with(parent, SIGKILL) ? pass_from_bus(conn, topics, &b) : KITH_FAILED;
+    } else if (status == KITH_DONE) {
+        status = pass_to_bus(conn, topics, &b);
+    }
+    bus_close(&b);
+    return status;
+}

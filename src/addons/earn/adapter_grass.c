@@ -1,0 +1,49 @@
+/* Grass documents no API. These two requests are what its dashboard is known to make; they may change any day. It pays
+ * in points. */
+#include "addons/earn/adapter.h"
+#include "addons/earn/raw_json.h"
+
+#define SCALE 6
+
+static struct bytes data_of(struct poll *p, struct bytes json)
+{
+    return poll_member(p, poll_member(p, json, "result"), "data");
+}
+
+static bool take_user(struct poll *p, struct bytes json)
+{
+    struct bytes user = data_of(p, json), id = raw_text(poll_member(p, user, "userId"), &p->mem);
+
+    text_keep(p->reading.node, sizeof(p->reading.node), id);
+    return id.len > 0 && poll_add(p, &p->reading.counted, user, "totalPoints", SCALE);
+}
+
+static bool take_devices(struct poll *p, struct bytes json)
+{
+    struct reading *r = &p->reading;
+    struct bytes devices = data_of(p, json), one;
+    size_t at = 0;
+
+    for (; raw_item(devices, &at, &one, &p->mem); r->peers++) {
+        r->uptime_s += poll_count(p, one, "aggUptime");
+        r->uptime_s = r->uptime_s < COUNT_MOST ? r->uptime_s : COUNT_MOST;
+    }
+    if (!r->peers)
+        poll_remark(p, NODE_HEALTHY, "no device is connected");
+    return raw_is_list(devices);
+}
+
+static const struct adapter_step steps[] = {
+    {"/retrieveUser", .take = take_user},
+    {"/activeDevices", .take = take_devices},
+    {0},
+};
+
+const struct adapter adapter_grass = {.name = "grass",
+                                      .currency = {"POINTS", SCALE},
+                                      .counter = COUNTS_TOTAL,
+                                      .quality = "scraped",
+                                      .secret = SECRET_NEEDED,
+                                      .scheme = "",
+                                      .every_s = 600,
+                                      .steps = steps};

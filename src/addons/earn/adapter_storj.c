@@ -1,0 +1,145 @@
+/* The dashboard API of Storj's storagenode. Its estimates are cents with a fraction; pay stubs and what is held back
+ * are millionths of a dollar. */
+#include "addons/earn/adapter.h"
+#include "addons/earn/raw_json.h"
+
+#define MICRO_OF_CENTS 4
+#define FIRST_MONTH    "2019-01" /* the network paid nobody before */
+
+static bool take_node(struct poll *p, struct bytes json)
+{
+    struct bytes id = raw_text(poll_member(p, json, "nodeID"), &p->mem), one;
+    struct bytes satellites = poll_member(p, json, "satellites");
+    size_t at = 0;
+
+    text_keep(p->reading.node, sizeof(p->reading.node), id);
+    p->reading.disk_bytes = poll_count(p, poll_member(p, json, "diskSpace"), "used");
+    for (; raw_item(satellites, &at, &one, &p->mem); p->reading.peers++) {
+        struct bytes url = raw_text(poll_member(p, one, "url"), &p->mem);
+
+        if (!raw_is_null(poll_member(p, one, "disqualified")))
+            poll_remark(p, NODE_BARRED,
+                        arena_printf(&p->mem, BYTES_FMT " has disqualified it", BYTES_ARG(url)));
+        else if (!raw_is_null(poll_member(p, one, "suspended")))
+            poll_remark(p, NODE_AT_RISK,
+                        arena_printf(&p->mem, BYTES_FMT " has suspended it", BYTES_ARG(url)));
+    }
+    return id.len > 0;
+}
+
+static void look_at_scores(struct poll *p, struct bytes audit)
+{
+    static const struct {
+        const char *field, *name;
+        int64_t percent;
+    } scores[] = {{"auditScore", "audit", 98},
+                  {"suspensionScore", "suspension", 90},
+                  {"onlineScore", "online", 90}};
+    struct bytes name = raw_text(poll_member(p, audit, "satelliteName"), &p->mem);
+    enum { SCORES = sizeof(scores) / sizeof(*scores) };
+    money all[SCORES] = {0};
+    bool known[SCORES], rated = false;
+
+    for (size_t i = 0; i < SCORES; i++) {
+        known[i] = poll_add(p, &all[i], audit, scores[i].field, 6);
+        rated = rated || all[i] != 0;
+    }
+    /* The node reports only zeros for a satellite that has not rated it yet. */
+    for (size_t i = 0; rated && i < SCORES; i++) {
+        money ppm = all[i];
+
+        if (known[i] && ppm >= 0 && ppm < (money)scores[i].percent * 10000)
+            poll_remark(p, NODE_AT_RISK,
+                        arena_printf(&p->mem, "its %s score at " BYTES_FMT " is down to %d.%d %%",
+                                     scores[i].name, BYTES_ARG(name), (int)ppm / 10000,
+                                     (int)ppm / 1000 % 10));
+    }
+}
+
+static bool take_satellites(struct poll *p, struct bytes json)
+{
+    struct bytes audits = poll_member(p, json, "audits"), one;
+    size_t at = 0;
+
+    p->reading.egress_bytes = poll_count(p, json, "egressSummary");
+    while (raw_item(audits, &at, &one, &p->mem))
+        look_at_scores(p, one);
+    return raw_is_list(audits);
+}
+
+/* What was earned is the payout together with what is held back of it. */
+static bool take_estimate(struct poll *p, struct bytes json)
+{
+    struct bytes now = poll_member(p, json, "currentMonth");
+    struct bytes before = poll_member(p, json, "previousMonth");
+    struct reading *r = &p->reading;
+
+    return poll_add(p, &r->owed, now, "payout", MICRO_OF_CENTS) &&
+           poll_add(p, &r->held, now, "held", MICRO_OF_CENTS) &&
+           poll_add_money(&r->counted, r->owed + r->held) &&
+           poll_add(p, &p->unsettled, before, "payout", MICRO_OF_CENTS) &&
+           poll_add(p, &r->before, before, "held", MICRO_OF_CENTS) &&
+           poll_add_money(&r->before, p->unsettled);
+}
+
+static bool take_held(struct poll *p, struct bytes json)
+{
+    struct bytes one;
+    money returned = 0;
+    size_t at = 0;
+
+    while (raw_item(json, &at, &one, &p->mem)) {
+        if (!poll_add(p, &p->reading.held, one, "totalHeld", 0) ||
+            !poll_add(p, &returned, one, "totalDisposed", 0))
+            return false;
+    }
+    return raw_is_list(json) && poll_add_money(&p->reading.held, -returned);
+}
+
+static void until_this_month(struct buf *path, struct buf *body, const struct poll *p)
+{
+    (void)body;
+    buf_str(path, "/" FIRST_MONTH "/");
+    month_write(path, month_of(p->now_s));
+}
+
+/* A stub's `paid` is what became due, `distributed` what was sent to the wallet. */
+static bool take_stubs(struct poll *p, struct bytes json)
+{
+    struct reading *r = &p->reading;
+    struct buf before = {0};
+    struct bytes one;
+    bool read = raw_is_list(json), settled = false;
+    size_t at = 0;
+
+    month_write(&before, month_of(p->now_s) - 1);
+    while (read && raw_item(json, &at, &one, &p->mem)) {
+        read =
+            poll_add(p, &r->owed, one, "paid", 0) && poll_add(p, &r->paid, one, "distributed", 0);
+        settled = settled ||
+                  bytes_equal(raw_text(poll_member(p, one, "period"), &p->mem), buf_bytes(&before));
+    }
+    buf_deinit(&before);
+    if (read && !settled)
+        read = poll_add_money(&r->owed, p->unsettled) &&
+               poll_add_money(&r->held, r->before - p->unsettled);
+    return read && poll_add_money(&r->owed, -r->paid);
+}
+
+static const struct adapter_step steps[] = {
+    {"/api/sno/", .take = take_node},
+    {"/api/sno/satellites", .take = take_satellites},
+    {"/api/sno/estimated-payout", .take = take_estimate},
+    {"/api/heldamount/held-history", .take = take_held},
+    {"/api/heldamount/paystubs", until_this_month, .take = take_stubs},
+    {0},
+};
+
+const struct adapter adapter_storj = {.name = "storj",
+                                      .currency = {"USD", 6},
+                                      .counter = COUNTS_MONTH,
+                                      .quality = "estimated",
+                                      .secret = SECRET_NONE,
+                                      .every_s = 60,
+                                      .vetting_s = 30 * DAY_S,
+                                      .steps = steps};

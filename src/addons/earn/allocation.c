@@ -1,0 +1,176 @@
+#include "addons/earn/allocation.h"
+
+#include "lib/base/mem.h"
+
+#include <assert.h>
+
+static worth gain_of(const struct pool *p, int64_t units)
+{
+    return curve_at(&p->curve, units) - curve_at(&p->curve, p->now);
+}
+
+static worth cost_of(const struct pool *p, int64_t units)
+{
+    worth gain = gain_of(p, units);
+
+    if (units < p->now)
+        return p->restart + p->forfeit * (p->now - units);
+    if (units > p->now)
+        return p->restart + (gain > 0 ? (worth)((money)gain * p->late_ppm / MILLION) : 0);
+    return 0;
+}
+
+struct allocation allocation_of(const struct pool pools[PROTOCOLS], const int64_t units[PROTOCOLS])
+{
+    struct allocation ret = {0};
+    int64_t given = 0, taken = 0;
+
+    for (size_t i = 0; i < PROTOCOLS; i++) {
+        int64_t points = (units[i] - pools[i].now) * pools[i].size;
+
+        ret.units[i] = units[i];
+        ret.gain += gain_of(&pools[i], units[i]);
+        ret.cost += cost_of(&pools[i], units[i]);
+        given += points > 0 ? points : 0;
+        taken -= points < 0 ? points : 0;
+    }
+    ret.moved = given > taken ? given : taken;
+    return ret;
+}
+
+/* ---- the best ---- */
+
+/* The best that a pool and all behind it do with so many points beyond their least. */
+struct cell {
+    worth net;
+    int64_t changed; /* points */
+    int64_t units;   /* of this pool */
+};
+
+static void fill(struct cell *row, const struct cell *behind, const struct pool *p, int64_t spare)
+{
+    for (int64_t units = p->least; units <= p->most; units++) {
+        int64_t takes = (units - p->least) * p->size;
+        int64_t changed = (units > p->now ? units - p->now : p->now - units) * p->size;
+        worth net = gain_of(p, units) - cost_of(p, units);
+
+        for (int64_t points = takes; points <= spare; points++) {
+            const struct cell *rest = &behind[points - takes];
+            struct cell c = {net + rest->net, changed + rest->changed, units};
+
+            if (units == p->least || c.net > row[points].net ||
+                (c.net == row[points].net && c.changed <= row[points].changed))
+                row[points] = c;
+        }
+    }
+}
+
+struct allocation allocation_best(const struct pool pools[PROTOCOLS], int64_t capacity)
+{
+    int64_t spare = capacity, units[PROTOCOLS];
+
+    for (size_t i = 0; i < PROTOCOLS; i++)
+        spare -= pools[i].least * pools[i].size;
+    assert(spare >= 0 && capacity <= POINTS_MOST);
+    size_t width = (size_t)spare + 1;
+    struct cell *table = mem_alloc((PROTOCOLS + 1) * width * sizeof(*table));
+
+    for (size_t i = PROTOCOLS; i-- > 0;)
+        fill(table + i * width, table + (i + 1) * width, &pools[i], spare);
+    for (size_t i = 0; i < PROTOCOLS; i++) {
+        units[i] = table[i * width + (size_t)spare].units;
+        spare -= (units[i] - pools[i].least) * pools[i].size;
+    }
+    mem_free(table);
+    return allocation_of(pools, units);
+}
+
+/* ---- from one to another ---- */
+
+/* So many units are taken, and as many are given as that makes room for; none of either where that is none. */
+static struct allocation shifted(const struct pool pools[PROTOCOLS], size_t from, size_t to,
+                                 int64_t taken)
+{
+    int64_t given = taken * pools[from].size / pools[to].size, units[PROTOCOLS];
+
+    given = given < pools[to].most - pools[to].now ? given : pools[to].most - pools[to].now;
+    for (size_t i = 0; i < PROTOCOLS; i++)
+        units[i] = pools[i].now;
+    units[from] -= given ? taken : 0;
+    units[to] += given;
+    return allocation_of(pools, units);
+}
+
+struct allocation allocation_between(const struct pool pools[PROTOCOLS], size_t from, size_t to)
+{
+    struct allocation best = shifted(pools, from, to, 0);
+
+    for (int64_t taken = 1; taken <= pools[from].now - pools[from].least; taken++) {
+        struct allocation a = shifted(pools, from, to, taken);
+
+        if (!best.moved || a.gain - a.cost > best.gain - best.cost)
+            best = a;
+    }
+    return best;
+}
+
+static bool earns_more(const struct pool *a, const struct pool *b)
+{
+    return (money)curve_at(&a->curve, a->now) * b->now * b->size >
+           (money)curve_at(&b->curve, b->now) * a->now * a->size;
+}
+
+struct allocation allocation_greedy(const struct pool pools[PROTOCOLS])
+{
+    const struct pool *worst = NULL, *best = NULL;
+    struct allocation stay = shifted(pools, 0, 1, 0);
+
+    for (const struct pool *p = pools; p < pools + PROTOCOLS; p++) {
+        if (p->now > p->least && (!worst || earns_more(worst, p)))
+            worst = p;
+        if (p->now && p->now < p->most && (!best || earns_more(p, best)))
+            best = p;
+    }
+    if (!worst || !best || worst == best)
+        return stay;
+    int64_t tenth = (worst->now + 9) / 10, spare = worst->now - worst->least;
+    struct allocation a = shifted(pools, (size_t)(worst - pools), (size_t)(best - pools),
+                                  tenth < spare ? tenth : spare);
+
+    return a.gain > a.cost ? a : stay;
+}
+
+/* Counted from 1: number 0 is the origin. */
+static struct curve_point point(const struct curve *c, size_t number)
+{
+    return number ? c->points[number - 1] : (struct curve_point){0};
+}
+
+static worth on_line(struct curve_point a, struct curve_point b, int64_t units)
+{
+    money at = a.hourly + (money)(b.hourly - a.hourly) * (units - a.units) / (b.units - a.units);
+
+    return at > WORTH_MOST ? WORTH_MOST : at < -WORTH_MOST ? -WORTH_MOST : (worth)at;
+}
+
+void curve_add(struct curve *c, int64_t units, worth hourly)
+{
+    struct curve_point added = {units, hourly};
+
+    if (units <= point(c, c->n).units || c->n == CURVE_POINTS_MAX)
+        return;
+    while (c->n && point(c, c->n).hourly < on_line(point(c, c->n - 1), added, point(c, c->n).units))
+        c->n--;
+    c->points[c->n++] = added;
+}
+
+worth curve_at(const struct curve *c, int64_t units)
+{
+    size_t number = 1;
+
+    if (!c->n)
+        return 0;
+    while (number < c->n && point(c, number).units < units)
+        number++;
+    return on_line(point(c, number - 1), point(c, number), units);
+}

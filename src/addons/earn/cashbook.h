@@ -1,0 +1,50 @@
+#ifndef KITH_EARN_CASHBOOK_H
+#define KITH_EARN_CASHBOOK_H
+/*
+ * The record of one account: its last reading, its earnings by day and by month, and the time of its next poll.
+ *
+ * Only the difference between two readings of the same node counts as earnings, spread evenly over the time between
+ * them. What a node had counted before its first reading belongs to no day and no hour. It is included in the monthly
+ * sums only if the node counts by the month. A book stores the reading that its sums go up to. So if two hosts briefly
+ * poll the same account, nothing is counted twice, whichever writes last.
+ */
+#include "addons/earn/adapter.h"
+#include "addons/earn/stored.h"
+
+#define BOOK_DAYS      93
+#define BOOK_MONTHS    120
+#define BOOK_SNAPSHOTS 1000
+
+struct period_sum {
+    int64_t of; /* day or month since 1970 */
+    money sum;
+};
+
+struct cashbook {    /* a zeroed one is empty */
+    int64_t account; /* its id */
+    char host[NAME_SIZE];
+    int64_t tried_s, next_s, took_ms;
+    int64_t failures; /* in a row */
+    char trouble[REMARK_SIZE];
+    int64_t since_s, at_s; /* of the first reading and the last; 0: there was none */
+    int64_t readings;
+    struct reading last;
+    money earned;                                           /* between the two */
+    struct period_sum days[BOOK_DAYS], months[BOOK_MONTHS]; /* the oldest first */
+    size_t days_n, months_n;
+};
+
+extern const struct stored_field cashbook_fields[];
+
+void cashbook_enter(struct cashbook *b, const struct account *a, const struct reading *r,
+                    int64_t now_s);
+void cashbook_fail(struct cashbook *b, const char *trouble, int64_t now_s);
+/* After either: the interval and up to a tenth more by `random`; longer after failures, and where the node asked for
+ * that (`retry_s`). */
+void cashbook_schedule(struct cashbook *b, const struct account *a, int64_t retry_s,
+                       uint64_t random);
+
+money cashbook_day(const struct cashbook *b, int64_t day);
+money cashbook_month(const struct cashbook *b, int64_t month);
+
+#endif

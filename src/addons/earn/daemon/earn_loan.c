@@ -1,0 +1,145 @@
+/* Room for ordinary services: see earn_serve.h. */
+#include "addons/earn/daemon/earn_serve.h"
+
+#include "addons/earn/raw_json.h"
+#include "lib/os/clock.h"
+
+#include <string.h>
+#include <unistd.h>
+
+#define NO_ROOM   "no host has room" /* how a service's problem begins then */
+#define FIELDS    "name,count,running,spec_id,problem"
+#define LOOK_US   20000
+#define PLACED_US (150 * KITH_MS) /* for its coordinator to hear of new room */
+#define STOP_US   (2 * KITH_MIN)  /* for the instances of a pool to end */
+#define START_US                                                                                   \
+    (20 * KITH_SEC) /* after that: a host that had no room is asked again ever more rarely */
+
+static bool can_lend(const struct pool_service *s)
+{
+    return s->there && s->claims && s->count > 0 && !s->every_host;
+}
+
+static bool is_pool(const struct terms *t, const char *service)
+{
+    for (size_t i = 0; i < PROTOCOLS; i++) {
+        if (strcmp(t->pools[i].service, service) == 0)
+            return true;
+    }
+    return false;
+}
+
+static bool has_no_room(const json_t *service)
+{
+    return strncmp(text_in(service, "problem"), NO_ROOM, strlen(NO_ROOM)) == 0;
+}
+
+/* What it asks for: with another version or count it may fit. */
+static json_t *demand_of(const json_t *service)
+{
+    return json_pack("[s,I]", text_in(service, "spec_id"), (json_int_t)number_in(service, "count"));
+}
+
+bool room_is_wanted(struct room_watch *w, struct api *a, const struct terms *t,
+                    const struct pool_service pools[PROTOCOLS])
+{
+    bool some = false;
+    json_t *one;
+    size_t i;
+
+    for (i = 0; i < PROTOCOLS; i++)
+        some = some || can_lend(&pools[i]);
+    if (!some)
+        return false;
+    json_t *all =
+        api_json_if(a, api_ask(a, "GET", (struct bytes){0}, "/api/v1/services?fields=" FIELDS));
+
+    w->wanting[0] = 0;
+    json_array_foreach(all, i, one)
+    {
+        const char *name = text_in(one, "name");
+        json_t *demand = has_no_room(one) && !is_pool(t, name) ? demand_of(one) : NULL;
+
+        if (demand && !json_equal(demand, json_object_get(w->in_vain, name)))
+            text_keep(w->wanting, sizeof(w->wanting), bytes_str(name));
+        else if (number_in(one, "running") >= number_in(one, "count"))
+            json_object_del(w->in_vain, name);
+        json_decref(demand);
+    }
+    json_decref(all);
+    return w->wanting[0];
+}
+
+void room_loan_begin(struct reallocation *ret, const struct room_watch *w, const struct terms *t,
+                     const struct pool_service pools[PROTOCOLS], int64_t now_s)
+{
+    char cause[REMARK_SIZE];
+
+    *ret = (struct reallocation){0};
+    for (int64_t i = 0; i < PROTOCOLS; i++) {
+        struct pool_step step = {.protocol = i, .from = pools[i].count};
+
+        text_keep(step.service, sizeof(step.service), bytes_str(t->pools[i].service));
+        if (can_lend(&pools[i]))
+            reallocation_add(ret, &step);
+    }
+    text_keep_printf(cause, sizeof(cause), "to make room for %s", w->wanting);
+    reallocation_begin(ret, cause, now_s);
+    ret->begun = (int64_t)ret->steps_n;
+}
+
+static bool is_stopping(struct api *a, const char *pool)
+{
+    json_t *all =
+        api_json_if(a, api_ask(a, "GET", (struct bytes){0},
+                               "/api/v1/instances?service=%s&state=stopping&fields=id", pool));
+    bool some = json_array_size(all) > 0;
+
+    json_decref(all);
+    return some;
+}
+
+/* NULL: it has room now. Else the service, as it is. A pool that grew before it runs might get the room. */
+static json_t *wait_for_room(const struct room_watch *w, struct api *a, const char *pool)
+{
+    kith_time from_us = clock_now_us(), free_us = from_us;
+
+    for (;; usleep(LOOK_US)) {
+        json_t *s =
+            api_json_if(a, api_ask(a, "GET", (struct bytes){0}, "/api/v1/services/%s", w->wanting));
+
+        if (has_no_room(s) && clock_now_us() - from_us > PLACED_US)
+            return s;
+        bool runs = number_in(s, "running") >= number_in(s, "count");
+
+        json_decref(s);
+        if (clock_now_us() - from_us < STOP_US && is_stopping(a, pool))
+            free_us = clock_now_us();
+        if (runs || clock_now_us() - free_us > START_US || earn_ends())
+            return NULL;
+    }
+}
+
+/* Nobody can tell from outside which instances stand in its way: pools give in turn, twice as many each round. */
+void room_lend(struct room_watch *w, struct api *a, const struct reallocation *loan)
+{
+    json_t *waiting = NULL;
+    bool more = true;
+
+    for (int64_t lent = 1; more && !earn_ends(); lent *= 2) {
+        more = false;
+        for (const struct pool_step *s = loan->steps; s < loan->steps + loan->steps_n; s++) {
+            if (lent / 2 >= s->from)
+                continue;
+            more = true;
+            json_decref(waiting);
+            pool_scale(a, s->service, lent < s->from ? s->from - lent : 0, loan->cause);
+            waiting = wait_for_room(w, a, s->service);
+            if (!waiting)
+                return;
+        }
+    }
+    w->in_vain = w->in_vain ? w->in_vain : json_object();
+    json_object_set_new(w->in_vain, w->wanting, demand_of(waiting));
+    json_decref(waiting);
+}

@@ -1,0 +1,232 @@
+#include "addons/earn/gauge.h"
+
+#include "addons/earn/raw_json.h"
+
+#include <string.h>
+
+#define MEASURES_MOST   12 /* in a level's mean */
+#define MEASURES_STEADY 4  /* before so many, its mean moves by chance and not by demand */
+#define STRAYS_USUAL    4  /* further off than so many times the usual is a jump */
+#define DRIFT_MOST_PPM  (10 * MILLION)
+#define LEVEL_LASTS_S   (90 * DAY_S)
+
+static const struct stored_field mark_fields[] = {
+    STORED_NUMBER_OF(gauge_mark, account, COUNT_MOST),
+    STORED_NUMBER_OF(gauge_mark, at_s, MOMENT_MOST),
+    STORED_MONEY_OF(gauge_mark, earned),
+    {0},
+};
+
+static const struct stored_field level_fields[] = {
+    STORED_NUMBER_OF(level, units, UNITS_MOST),
+    STORED_NUMBER_OF(level, measures, MEASURES_MOST),
+    STORED_NUMBER_OF(level, at_s, MOMENT_MOST),
+    STORED_MONEY_OF(level, hourly),
+    {0},
+};
+
+const struct stored_field gauge_fields[] = {
+    STORED_TEXT_OF(gauge, service),
+    STORED_NUMBER_OF(gauge, step_millis, COUNT_MOST),
+    STORED_NUMBER_OF(gauge, seen, 1),
+    STORED_NUMBER_OF(gauge, units, UNITS_MOST),
+    STORED_NUMBER_OF(gauge, changed_s, MOMENT_MOST),
+    STORED_NUMBER_OF(gauge, from_s, MOMENT_MOST),
+    STORED_NUMBER_OF(gauge, measured_s, MOMENT_MOST),
+    STORED_MONEY_OF(gauge, latest),
+    STORED_NUMBER_OF(gauge, stray_ppm, MILLION),
+    STORED_LIST_OF(gauge, marks, ACCOUNTS_MAX, mark_fields),
+    STORED_LIST_OF(gauge, levels, CURVE_POINTS_MAX, level_fields),
+    {0},
+};
+
+bool scene_rests(const struct scene *s, size_t account)
+{
+    const struct account *a = &s->terms->accounts[account];
+
+    return account_rests(a, &s->terms->pools[a->protocol], &s->sights[a->protocol]);
+}
+
+/* ---- levels ---- */
+
+static void forget_oldest(struct gauge *g, int64_t now_s, size_t most)
+{
+    while (g->levels_n) {
+        struct level *oldest = g->levels, *end = g->levels + g->levels_n;
+
+        for (struct level *l = g->levels; l < end; l++)
+            oldest = l->at_s < oldest->at_s ? l : oldest;
+        if (g->levels_n <= most && now_s - oldest->at_s < LEVEL_LASTS_S)
+            return;
+        memmove(oldest, oldest + 1, (size_t)(end - oldest - 1) * sizeof(*oldest));
+        g->levels_n--;
+    }
+}
+
+static size_t place_of(const struct gauge *g)
+{
+    size_t at = 0;
+
+    while (at < g->levels_n && g->levels[at].units < g->units)
+        at++;
+    return at;
+}
+
+static struct level *level_now(struct gauge *g, int64_t now_s)
+{
+    forget_oldest(g, now_s, CURVE_POINTS_MAX - 1);
+    size_t at = place_of(g);
+
+    if (at == g->levels_n || g->levels[at].units != g->units) {
+        memmove(g->levels + at + 1, g->levels + at, (g->levels_n++ - at) * sizeof(*g->levels));
+        g->levels[at] = (struct level){.units = g->units};
+    }
+    return &g->levels[at];
+}
+
+/* By what share of the larger one two measures differ. */
+static int64_t apart_ppm(money a, money b)
+{
+    money larger = a > b ? a : b, smaller = a > b ? b : a;
+
+    return a == b ? 0 : smaller <= 0 ? MILLION : (int64_t)((larger - smaller) * MILLION / larger);
+}
+
+static void drift(struct gauge *g, money from, money to)
+{
+    if (from <= 0 || to <= 0)
+        return;
+    money ppm = to * MILLION / from;
+
+    ppm = ppm < DRIFT_MOST_PPM ? ppm : DRIFT_MOST_PPM;
+    for (size_t i = 0; i < g->levels_n; i++)
+        g->levels[i].hourly = money_clamp(g->levels[i].hourly * ppm / MILLION);
+}
+
+static void record(struct gauge *g, money hourly, int64_t now_s)
+{
+    struct level *l = level_now(g, now_s);
+    int64_t off_ppm = apart_ppm(hourly, l->hourly), usual_ppm = STRAYS_USUAL * g->stray_ppm;
+    bool stayed = g->measured_s && l->measures, jumped = off_ppm > usual_ppm;
+    /* What it earned at another time counts no more than this measure, and before a jump not at all. */
+    int64_t weight = jumped ? 0 : stayed || !l->measures ? l->measures : 1;
+    money mean = (l->hourly * weight + hourly) / (weight + 1);
+
+    if (stayed && (jumped || weight >= MEASURES_STEADY))
+        drift(g, l->hourly, mean);
+    if (stayed) { /* one jump makes it no noisier, but many do */
+        int64_t counts_ppm = g->stray_ppm && jumped ? usual_ppm : off_ppm;
+
+        g->stray_ppm += (counts_ppm - g->stray_ppm) / (g->stray_ppm ? MEASURES_MOST : 1);
+    }
+    l->hourly = mean;
+    l->measures = weight + (weight < MEASURES_MOST);
+    l->at_s = g->measured_s = now_s;
+    g->latest = hourly;
+}
+
+bool gauge_hourly(money *ret, const struct gauge *g)
+{
+    size_t at = place_of(g);
+    bool has = at < g->levels_n && g->levels[at].units == g->units;
+
+    *ret = has ? g->levels[at].hourly : 0;
+    return g->measured_s && (has || !g->units);
+}
+
+bool gauge_curve(struct curve *ret, const struct gauge *g, unsigned scale, money rate)
+{
+    *ret = (struct curve){0};
+    for (size_t i = 0; i < g->levels_n; i++) {
+        worth hourly;
+
+        if (!money_worth(&hourly, g->levels[i].hourly, scale, rate))
+            return false;
+        curve_add(ret, g->levels[i].units, hourly);
+    }
+    return rate > 0;
+}
+
+/* ---- measures ---- */
+
+static const struct gauge_mark *mark_of(const struct gauge *g, int64_t account)
+{
+    for (size_t i = 0; i < g->marks_n; i++) {
+        if (g->marks[i].account == account)
+            return &g->marks[i];
+    }
+    return NULL;
+}
+
+static void measure(struct gauge *g, enum protocol protocol, const struct scene *s)
+{
+    struct gauge_mark begun[ACCOUNTS_MAX], ended[ACCOUNTS_MAX];
+    size_t n = 0;
+    bool over = true;
+    money hourly = 0;
+
+    for (size_t i = 0; i < s->terms->accounts_n; i++) {
+        const struct account *a = &s->terms->accounts[i];
+        const struct cashbook *b = &s->books[i];
+
+        if (a->protocol != protocol || scene_rests(s, i))
+            continue;
+        if (!b->at_s || b->at_s < g->from_s) {
+            over = false;
+            continue;
+        }
+        const struct gauge_mark *m = mark_of(g, a->id);
+
+        ended[n] = (struct gauge_mark){a->id, b->at_s, b->earned};
+        begun[n] = m ? *m : ended[n];
+        int64_t span_s = b->at_s - begun[n].at_s;
+
+        if (span_s > 0 && span_s >= s->terms->measure_s)
+            hourly += (b->earned - begun[n].earned) * HOUR_S / span_s;
+        else
+            over = false;
+        n++;
+    }
+    if (over && n)
+        record(g, money_clamp(hourly), s->now_s);
+    memcpy(g->marks, over ? ended : begun, n * sizeof(*begun));
+    g->marks_n = n;
+}
+
+static void change(struct gauge *g, const struct pool_terms *t, int64_t units, int64_t now_s)
+{
+    bool new_nodes = units > g->units && !t->step_millis;
+
+    if (g->seen) {
+        g->changed_s = now_s;
+        g->from_s = now_s + t->restart_s + (new_nodes ? t->vetting_s : 0);
+    }
+    g->seen = 1;
+    g->units = units;
+    g->marks_n = 0;
+    g->latest = 0;
+    g->measured_s = units ? 0 : now_s;
+}
+
+void gauge_look(struct gauge *g, enum protocol protocol, const struct scene *s)
+{
+    const struct pool_terms *t = &s->terms->pools[protocol];
+    const struct pool_sight *sight = &s->sights[protocol];
+    int64_t units = t->service[0] ? sight->units : 1;
+
+    if (!bytes_equal_str(bytes_str(g->service), t->service) || g->step_millis != t->step_millis) {
+        *g = (struct gauge){.step_millis = t->step_millis};
+        text_keep(g->service, sizeof(g->service), bytes_str(t->service));
+    }
+    if ((sight->there || !t->service[0]) && (!g->seen || units != g->units))
+        change(g, t, units, s->now_s);
+    if (!t->service[0] || (sight->there && sight->whole)) {
+        measure(g, protocol, s);
+        return;
+    }
+    /* By the minute, so that there is not something new to be stored at each look. */
+    int64_t next_s = (s->now_s / 60 + 1) * 60;
+
+    g->from_s = g->from_s > next_s ? g->from_s : next_s;
+    g->marks_n = 0;
+}

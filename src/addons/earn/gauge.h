@@ -1,0 +1,58 @@
+#ifndef KITH_EARN_GAUGE_H
+#define KITH_EARN_GAUGE_H
+/*
+ * Measures a pool's hourly earnings with its current units, and records that for each number of units (a level). A
+ * measurement counts only if nothing changed during it, all instances were healthy, new nodes were past their vetting
+ * period, and every account that should run responded at its start and at its end.
+ *
+ * A level is a moving average of its measurements, which is reset when one deviates much more than usual. When the
+ * current level drifts or jumps, as demand does, the other levels are assumed to follow: they give the shape of the
+ * curve, and the current one gives its height.
+ */
+#include "addons/earn/allocation.h"
+#include "addons/earn/cashbook.h"
+
+struct level {
+    int64_t units, measures, at_s;
+    money hourly;
+};
+
+struct gauge_mark { /* where an account stood when the measure began */
+    int64_t account, at_s;
+    money earned;
+};
+
+struct gauge { /* a zeroed one has seen nothing */
+    char service[NAME_SIZE];
+    int64_t step_millis; /* levels say nothing of another service, or other units */
+    int64_t seen, units;
+    int64_t changed_s;  /* 0: it was found so */
+    int64_t from_s;     /* readings before this do not count */
+    int64_t measured_s; /* 0: not since it changed */
+    money latest;       /* an hour, by that measure */
+    int64_t stray_ppm;  /* by how much a measure usually differs from the mean */
+    struct gauge_mark marks[ACCOUNTS_MAX];
+    struct level levels[CURVE_POINTS_MAX]; /* by units */
+    size_t marks_n, levels_n;
+};
+
+extern const struct stored_field gauge_fields[];
+
+/* All that is known at one moment. */
+struct scene {
+    const struct terms *terms;
+    const struct cashbook *books; /* one for each account */
+    struct pool_sight sights[PROTOCOLS];
+    int64_t now_s;
+};
+
+bool scene_rests(const struct scene *s, size_t account);
+
+/* A protocol without a service is measured as a pool of one unit. */
+void gauge_look(struct gauge *g, enum protocol protocol, const struct scene *s);
+/* The level that it is at. False: that was not measured since it changed. */
+bool gauge_hourly(money *ret, const struct gauge *g);
+/* False: a level has no worth by this rate. */
+bool gauge_curve(struct curve *ret, const struct gauge *g, unsigned scale, money rate);
+
+#endif

@@ -1,0 +1,112 @@
+#include "addons/earn/money.h"
+
+#define DIGITS_MOST 400 /* of a number that is read */
+#define POWER_MOST  1000
+
+money money_whole(unsigned scale)
+{
+    money ret = 1;
+
+    while (scale--)
+        ret *= 10;
+    return ret;
+}
+
+money money_clamp(money m)
+{
+    return m > MONEY_MOST ? MONEY_MOST : m < -MONEY_MOST ? -MONEY_MOST : m;
+}
+
+static size_t digits_end(struct bytes t, size_t at)
+{
+    while (at < t.len && t.data[at] >= '0' && t.data[at] <= '9')
+        at++;
+    return at;
+}
+
+/* What stands behind the digits: nothing, or "e-7". */
+static bool read_power(int *ret, struct bytes t, size_t at)
+{
+    *ret = 0;
+    if (at == t.len)
+        return true;
+    if ((t.data[at++] | 0x20) != 'e' || at == t.len)
+        return false;
+    int sign = t.data[at] == '-' ? -1 : 1;
+
+    at += t.data[at] == '-' || t.data[at] == '+';
+    if (at == t.len || digits_end(t, at) != t.len)
+        return false;
+    for (; at < t.len && *ret < POWER_MOST; at++)
+        *ret = *ret * 10 + (t.data[at] - '0');
+    *ret *= sign;
+    return true;
+}
+
+bool money_read(money *ret, struct bytes text, unsigned scale)
+{
+    size_t from = text.len && text.data[0] == '-', point = digits_end(text, from), end = point;
+    money m = 0;
+    int power;
+
+    if (point < text.len && text.data[point] == '.')
+        end = digits_end(text, point + 1);
+    if (point == from || end == point + 1 || text.len > DIGITS_MOST ||
+        !read_power(&power, text, end))
+        return false;
+    /* So many digits stand before the point of minor units; the next one rounds. */
+    int left = (int)(point - from) + power + (int)scale;
+
+    for (size_t at = from; left >= 0 && m <= MONEY_MOST; at++, left--) {
+        at += at == point;
+        int digit = at < end ? text.data[at] - '0' : 0;
+
+        m = left ? m * 10 + digit : m + (digit >= 5);
+    }
+    if (m > MONEY_MOST)
+        return false;
+    *ret = from ? -m : m;
+    return true;
+}
+
+void money_write(struct buf *out, money m, unsigned scale)
+{
+    uint8_t digits[64]; /* the last one first */
+    unsigned n = 0, last = 0;
+
+    if (m < 0)
+        buf_byte(out, '-');
+    for (m = m < 0 ? -m : m; m || n <= scale; m /= 10)
+        digits[n++] = (uint8_t)('0' + m % 10);
+    while (last + 2 < scale && digits[last] == '0')
+        last++;
+    for (; n > last; n--) {
+        if (n == scale)
+            buf_byte(out, '.');
+        buf_byte(out, digits[n - 1]);
+    }
+}
+
+money money_rescale(money m, unsigned from, unsigned to)
+{
+    if (to >= from)
+        return m * money_whole(to - from);
+    money by = money_whole(from - to);
+
+    return (m + (m < 0 ? -by : by) / 2) / by;
+}
+
+bool money_worth(worth *ret, money m, unsigned scale, money rate)
+{
+    unsigned fine = scale < RATE_SCALE ? scale : RATE_SCALE; /* leaves room for the product */
+    money product;
+
+    if (rate <= 0 || __builtin_mul_overflow(money_rescale(m, scale, fine), rate, &product))
+        return false;
+    money most = money_rescale(WORTH_MOST, WORTH_SCALE, fine + RATE_SCALE);
+
+    if (product > most || product < -most)
+        return false;
+    *ret = (worth)money_rescale(product, fine + RATE_SCALE, WORTH_SCALE);
+    return true;
+}

@@ -1,0 +1,33 @@
+#ifndef KITH_EARN_NOTICES_H
+#define KITH_EARN_NOTICES_H
+/*
+ * Alerts about earning. Each is raised once, and not again until it has cleared. NOTICES_MAX are kept; cleared alerts
+ * are evicted first, the oldest first.
+ */
+#include "addons/earn/proposal.h"
+
+#define NOTICES_MAX 1000
+
+struct notice {
+    char kind[24]; /* low, disconnected, disqualification, opportunity, rollback */
+    char about[NAME_SIZE];
+    char text[REMARK_SIZE];
+    int64_t raised_s, cleared_s;
+    bool holds, reworded, news; /* by the last look; news: it was raised or cleared */
+};
+
+struct notices {
+    struct notice all[NOTICES_MAX]; /* the oldest first */
+    size_t all_n;
+};
+
+extern const struct stored_field notices_fields[];
+
+/* Whether anything has changed. */
+bool notices_look(struct notices *n, const struct desk *d, const struct scene *s,
+                  const struct proposal *p, const money rates[PROTOCOLS]);
+
+/* Why an account tells nothing now; NULL: it does, or is not meant to. */
+const char *account_silence(const struct scene *s, size_t account);
+
+#endif

@@ -1,0 +1,231 @@
+#include "addons/earn/proposal.h"
+
+#include "addons/earn/raw_json.h"
+
+#include <inttypes.h>
+
+#define SAY(to, ...) text_keep_printf(to, REMARK_SIZE, __VA_ARGS__)
+
+static int64_t least_of(int64_t a, int64_t b)
+{
+    return a < b ? a : b;
+}
+
+static int64_t most_of(int64_t a, int64_t b)
+{
+    return a > b ? a : b;
+}
+
+/* ---- pools ---- */
+
+/* What its accounts say of a pool. */
+struct holdings {
+    money held;
+    int64_t slots; /* nobody would see what an instance beyond these earns */
+};
+
+static struct holdings holdings_of(const struct scene *s, enum protocol protocol)
+{
+    struct holdings ret = {0};
+
+    for (size_t i = 0; i < s->terms->accounts_n; i++) {
+        const struct account *a = &s->terms->accounts[i];
+
+        if (a->protocol != protocol)
+            continue;
+        ret.held += scene_rests(s, i) ? 0 : s->books[i].last.held;
+        ret.slots = most_of(ret.slots, a->slot < 0 ? UNITS_MOST : a->slot + 1);
+    }
+    return ret;
+}
+
+static void set_costs(struct pool *p, const struct pool_terms *t, worth held, int64_t horizon_s)
+{
+    if (t->step_millis) { /* another limit restarts all of its nodes, and loses none */
+        p->restart = (worth)((money)most_of(curve_at(&p->curve, p->now), 0) *
+                             least_of(t->restart_s, horizon_s) / horizon_s);
+        return;
+    }
+    p->late_ppm = least_of(t->vetting_s + t->restart_s, horizon_s) * MILLION / horizon_s;
+    if (p->now && held > 0)
+        p->forfeit = (worth)((money)held * HOUR_S / horizon_s / p->now);
+}
+
+/* Fills in what is known; returns why it takes no part, or NULL. */
+static const char *make_pool(struct pool *p, enum protocol protocol, const struct gauge *g,
+                             const struct scene *s, money rate)
+{
+    const struct pool_terms *t = &s->terms->pools[protocol];
+    const struct pool_sight *sight = &s->sights[protocol];
+    unsigned scale = adapters[protocol]->currency.scale;
+    struct holdings has = holdings_of(s, protocol);
+    worth held = 0;
+
+    *p = (struct pool){.size = t->size};
+    if (!sight->there)
+        return t->service[0] ? "its service is not running, or has no count or limit to change"
+                             : "it has no service";
+    p->now = p->least = p->most = sight->units;
+    if (!gauge_curve(&p->curve, g, scale, rate) || !money_worth(&held, has.held, scale, rate))
+        return "its rate is missing";
+    if (!sight->whole)
+        return "not all of its instances are healthy";
+    if (!g->measured_s || !g->levels_n)
+        return "it is still being measured";
+    if (g->changed_s && s->now_s - g->changed_s < s->terms->hold_s)
+        return "it was changed a short while ago";
+    int64_t tried = g->levels[g->levels_n - 1].units;
+    int64_t reach =
+        least_of(tried + most_of(tried / 4, 1), t->step_millis ? UNITS_MOST : has.slots);
+
+    p->least = least_of(p->now, most_of(t->least, t->step_millis ? 1 : 0));
+    p->most = most_of(p->now, least_of(t->most, reach));
+    set_costs(p, t, held, s->terms->horizon_s);
+    return NULL;
+}
+
+/* ---- checks ---- */
+
+static size_t moves_this_hour(const struct desk *d, int64_t now_s)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < d->moves_n; i++)
+        n += now_s - d->moves[i].at_s < HOUR_S;
+    return n;
+}
+
+static bool failed_lately(const struct desk *d, const struct scene *s)
+{
+    const struct reallocation *last = d->moves_n ? &d->moves[d->moves_n - 1] : NULL;
+
+    return last && last->state != MOVE_DONE && s->now_s - last->at_s < s->terms->hold_s;
+}
+
+static enum verdict judge(struct proposal *p, const struct desk *d, const struct scene *s)
+{
+    const struct terms *t = s->terms;
+    worth net = p->best.gain - p->best.cost;
+
+    if (!p->best.moved)
+        SAY(p->why, "no other allocation is known to earn more");
+    else if (net <= t->threshold)
+        SAY(p->why, "the net gain is not above the threshold");
+    else if ((money)net * MILLION <= (money)p->hourly * t->gain_ppm)
+        SAY(p->why, "the net gain is too small relative to current earnings");
+    else if (moves_this_hour(d, s->now_s) >= MOVES_AN_HOUR)
+        SAY(p->why, "there were %d reallocations in the last hour already", MOVES_AN_HOUR);
+    if (p->why[0])
+        return VERDICT_REFUSED;
+    if (!t->automatic)
+        SAY(p->why, "auto is off");
+    else if (p->confidence_ppm < t->confidence_ppm || !p->confidence_ppm)
+        SAY(p->why,
+            "too few proposals of this size have proved accurate to apply it automatically");
+    else if (failed_lately(d, s))
+        SAY(p->why,
+            "the last reallocation failed, so automatic reallocation is paused for a while");
+    return p->why[0] ? VERDICT_OFFERED : VERDICT_TAKEN;
+}
+
+void proposal_make(struct proposal *ret, const struct desk *d, const struct scene *s,
+                   const money rates[PROTOCOLS])
+{
+    int64_t now[PROTOCOLS];
+
+    *ret = (struct proposal){0};
+    for (int i = 0; i < PROTOCOLS; i++) {
+        struct pool *p = &ret->pools[i];
+
+        ret->fixed[i] = make_pool(p, (enum protocol)i, &d->gauges[i], s, rates[i]);
+        now[i] = p->now;
+        ret->used += p->now * p->size;
+        ret->hourly += curve_at(&p->curve, p->now);
+    }
+    ret->capacity = s->terms->capacity ? s->terms->capacity : ret->used;
+    ret->best = ret->greedy = allocation_of(ret->pools, now);
+    if (ret->used > least_of(ret->capacity, POINTS_MOST)) {
+        SAY(ret->why, "the pools have %" PRId64 " points, and the capacity is %" PRId64, ret->used,
+            least_of(ret->capacity, POINTS_MOST));
+        return;
+    }
+    ret->best = allocation_best(ret->pools, ret->capacity);
+    ret->greedy = allocation_greedy(ret->pools);
+    if (ret->best.moved)
+        ret->confidence_ppm =
+            desk_confidence_ppm(d, desk_size_class(ret->best.moved, ret->capacity));
+    ret->verdict = judge(ret, d, s);
+}
+
+bool proposal_allows(const struct proposal *p, const struct scene *s,
+                     const int64_t units[PROTOCOLS], char why[REMARK_SIZE])
+{
+    int64_t used = 0;
+    bool changes = false;
+
+    why[0] = 0;
+    for (size_t i = 0; i < PROTOCOLS && !why[0]; i++) {
+        const struct pool_terms *t = &s->terms->pools[i];
+        int64_t least = most_of(t->least, t->step_millis ? 1 : 0);
+
+        used += units[i] * t->size;
+        if (units[i] == p->pools[i].now)
+            continue;
+        changes = true;
+        if (!s->sights[i].there)
+            SAY(why, "%s cannot be changed: %s", adapters[i]->name, p->fixed[i]);
+        else if (units[i] < least || units[i] > t->most)
+            SAY(why, "%s may have from %" PRId64 " to %" PRId64 " units", adapters[i]->name, least,
+                t->most);
+    }
+    if (!why[0] && !changes)
+        SAY(why, "that is already the current allocation");
+    if (!why[0] && used > p->capacity)
+        SAY(why, "that would be %" PRId64 " points, and the capacity is %" PRId64, used,
+            p->capacity);
+    return !why[0];
+}
+
+/* ---- doing it ---- */
+
+static void add_step(struct reallocation *r, size_t protocol, int64_t units, const struct desk *d,
+                     const struct scene *s)
+{
+    const struct pool_terms *t = &s->terms->pools[protocol];
+    const struct pool_sight *sight = &s->sights[protocol];
+    struct pool_step step = {.protocol = (int64_t)protocol,
+                             .by_limit = t->step_millis != 0,
+                             .from = t->step_millis ? sight->limit_millis : sight->units,
+                             .to = t->step_millis ? units * t->step_millis : units,
+                             .units = units};
+
+    text_keep(step.service, sizeof(step.service), bytes_str(t->service));
+    step.gained = -d->gauges[protocol].latest;
+    reallocation_add(r, &step);
+}
+
+struct reallocation *proposal_begin(const struct proposal *p, struct desk *d, const struct scene *s,
+                                    const int64_t *units)
+{
+    struct reallocation *r = desk_add(d);
+    struct buf cause = {0};
+
+    if (units) {
+        buf_str(&cause, "requested with `kith earn move`");
+    } else {
+        units = p->best.units;
+        r->trial = TRIAL_OPEN;
+        r->promised = p->best.gain;
+        r->size_class = desk_size_class(p->best.moved, p->capacity);
+        buf_str(&cause, "to earn ");
+        money_write(&cause, p->best.gain - p->best.cost, WORTH_SCALE);
+        buf_printf(&cause, " %s an hour more", s->terms->currency);
+    }
+    for (size_t i = 0; i < PROTOCOLS; i++) {
+        if (units[i] != p->pools[i].now)
+            add_step(r, i, units[i], d, s);
+    }
+    reallocation_begin(r, buf_cstr(&cause), s->now_s);
+    buf_deinit(&cause);
+    return r;
+}

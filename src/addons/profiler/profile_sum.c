@@ -1,0 +1,161 @@
+#include "addons/profiler/profile_sum.h"
+
+#include "addons/profiler/bottlenecks.h"
+#include "lib/base/buf.h"
+#include "lib/base/mem.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+struct row {
+    const char *key;
+    double weight;
+};
+
+double profile_number(const json_t *object, const char *key)
+{
+    return json_number_value(json_object_get(object, key));
+}
+
+const char *profile_string(const json_t *object, const char *key)
+{
+    const char *text = json_string_value(json_object_get(object, key));
+
+    return text ? text : "";
+}
+
+static void add(json_t *sums, const char *key, size_t len, double weight)
+{
+    if (weight > 0 && weight < 1e15)
+        json_object_setn_new(sums, key, len,
+                             json_integer(json_integer_value(json_object_getn(sums, key, len)) +
+                                          (json_int_t)weight));
+}
+
+/* Where the frame before the one that begins at `at` begins. */
+static const char *before(const char *stack, const char *at)
+{
+    const char *mark = at > stack ? memrchr(stack, ';', (size_t)(at - 1 - stack)) : NULL;
+
+    return mark ? mark + 1 : stack;
+}
+
+/* From this frame outwards, the first that has a name and is not libc's; this one if there is none. */
+static const char *own_function(const char *stack, const char *frame)
+{
+    for (const char *at = frame; at > stack; at = before(stack, at)) {
+        if (*at != '?' && !memmem(at, strcspn(at, ";"), " (libc.", 7))
+            return at;
+    }
+    return frame;
+}
+
+/* It is always libc that goes to sleep, and mostly libc that fills new memory: these count for its caller. */
+static void add_self(json_t *sums, const char *stack, double weight, const char *kind)
+{
+    const char *last = before(stack, stack + strlen(stack) + 1);
+    bool waits = strcmp(kind, "waits") == 0;
+    const char *at =
+        strcmp(kind, "cpu") == 0 ? last : own_function(stack, waits ? before(stack, last) : last);
+    struct buf key = {0};
+
+    buf_printf(&key, "%.*s", (int)strcspn(at, ";"), at);
+    if (waits)
+        buf_printf(&key, ";%s", last);
+    add(sums, buf_cstr(&key), key.len, weight);
+    buf_deinit(&key);
+}
+
+/* A function that calls itself counts once. */
+static void add_total(json_t *sums, const char *stack, double weight)
+{
+    json_t *seen = json_object();
+
+    for (size_t len; *stack; stack += len + (stack[len] == ';')) {
+        len = strcspn(stack, ";");
+        if (!json_object_getn(seen, stack, len))
+            add(sums, stack, len, weight);
+        json_object_setn_new(seen, stack, len, json_true());
+    }
+    json_decref(seen);
+}
+
+static int by_weight(const void *a, const void *b)
+{
+    const struct row *x = a, *y = b;
+
+    if (x->weight != y->weight)
+        return x->weight > y->weight ? -1 : 1;
+    return strcmp(x->key, y->key);
+}
+
+static json_t *row_of(const struct row *row, const json_t *totals, double all)
+{
+    size_t len = strcspn(row->key, ";");
+    json_t *ret =
+        json_pack("{s:s%, s:f}", "name", row->key, len, "percent", 100 * row->weight / all);
+
+    if (row->key[len])
+        json_object_set_new(ret, "for", json_string(row->key + len + 1));
+    else
+        json_object_set_new(ret, "total_percent",
+                            json_real(100 * profile_number(totals, row->key) / all));
+    return ret;
+}
+
+json_t *profile_sum_top(json_t *stacks, const char *kind)
+{
+    json_t *selves = json_object(), *totals = json_object(), *ret = json_array(), *weight;
+    const char *key;
+    double all = 0;
+    size_t n = 0;
+
+    json_object_foreach(stacks, key, weight)
+    {
+        add_self(selves, key, json_number_value(weight), kind);
+        add_total(totals, key, json_number_value(weight));
+    }
+    struct row *rows = mem_alloc((json_object_size(selves) + 1) * sizeof(*rows));
+
+    json_object_foreach(selves, key, weight)
+    {
+        rows[n] = (struct row){key, json_number_value(weight)};
+        all += rows[n++].weight;
+    }
+    qsort(rows, n, sizeof(*rows), by_weight);
+    for (size_t i = 0; i < n && i < PROFILE_SUM_ROWS; i++)
+        json_array_append_new(ret, row_of(&rows[i], totals, all));
+    mem_free(rows);
+    json_decref(selves);
+    json_decref(totals);
+    return ret;
+}
+
+static json_t *sum_of(const json_t *profiles, const char *kind)
+{
+    json_t *stacks = json_object(), *profile, *weight;
+    const char *stack;
+    size_t i;
+
+    json_array_foreach(profiles, i, profile)
+    {
+        json_object_foreach(json_object_get(profile, kind), stack, weight)
+            add(stacks, stack, strlen(stack), json_number_value(weight));
+    }
+    return json_pack("{s:o, s:o}", "top", profile_sum_top(stacks, kind), "stacks", stacks);
+}
+
+json_t *profile_sum(const json_t *profiles)
+{
+    json_t *instances = json_array(), *p;
+    size_t i;
+
+    json_array_foreach(profiles, i, p) json_array_append_new(
+        instances,
+        json_pack("{s:s, s:s, s:s, s:O?, s:o, s:O?}", "name", profile_string(p, "name"), "host",
+                  profile_string(p, "host"), "method", profile_string(p, "method"), "figures",
+                  json_object_get(p, "figures"), "bottlenecks", bottlenecks_of(p), "notes",
+                  json_object_get(p, "notes")));
+    return json_pack("{s:o, s:o, s:o, s:o}", "instances", instances, "cpu", sum_of(profiles, "cpu"),
+                     "waits", sum_of(profiles, "waits"), "memory", sum_of(profiles, "memory"));
+}

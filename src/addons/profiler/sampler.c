@@ -1,0 +1,451 @@
+#include "addons/profiler/sampler.h"
+
+#include "addons/profiler/perf_ring.h"
+#include "addons/profiler/profile_names.h"
+#include "addons/profiler/stacks.h"
+#include "addons/profiler/task_files.h"
+#include "lib/base/mem.h"
+#include "lib/os/clock.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <string.h>
+#include <time.h>
+#include <uthash.h>
+
+#define FEW_SAMPLES 30
+#define TICK_US     (KITH_SEC / PROFILE_HZ)
+#define LOOK_SHARE  20
+#define EAGER_RINGS 16u /* so many threads get one before they have run */
+
+struct process {
+    struct stacks stacks;
+    struct task_usage usage; /* at the last look */
+    uint64_t look;           /* in which it was last seen */
+    UT_hash_handle hh;       /* by stacks.pid */
+};
+
+struct thread {
+    pid_t tid, own_id;
+    struct process *process;
+    struct task_state state;
+    struct task_times first, last;
+    struct perf_ring ring;
+    bool no_ring;        /* it was refused one */
+    bool active;         /* it has run since the look before the last */
+    uint64_t sampled_us; /* without a ring: how long it had run at its last sample */
+    struct buf wait;     /* the stack of its sleep at the last look; empty: it ran */
+    uint64_t look;
+    UT_hash_handle hh;
+};
+
+struct sampler {
+    const struct sampler_config *config;
+    struct process *processes;
+    struct thread *threads;
+    uint64_t look;
+    kith_time now_us, looked_us;
+    unsigned rings;
+    int ring_error; /* of the last one that was refused */
+    bool any_ring, unreadable, unstoppable, other_python, too_many;
+    json_t *cpu, *waits, *memory;
+    uint64_t counts[TASK_COUNTS], queued_us, busiest_us, lost;
+    uint64_t resident, memory_first, memory_last, memory_most;
+    unsigned processes_most, threads_most;
+    struct buf stack;
+    struct snapshot snapshot;
+};
+
+static void fold(struct sampler *s, struct thread *t, const struct snapshot *snapshot,
+                 struct buf *ret)
+{
+    struct stacks *stacks = &t->process->stacks;
+
+    stacks_refresh(stacks, s->now_us);
+    stacks_fold(stacks, t->state.name, t->own_id, snapshot, ret);
+    s->other_python = s->other_python || (stacks->python.runtime && !stacks->python.layout);
+    if (!stacks->unwinder && !s->unreadable)
+        s->unreadable = task_state(stacks->pid, t->tid).letter && s->look == 1;
+}
+
+/* ---- threads that run ---- */
+
+static void drain(struct sampler *s, struct thread *t)
+{
+    struct perf_sample sample;
+
+    while (perf_ring_next(&t->ring, &sample, &s->snapshot, &s->lost)) {
+        fold(s, t, &s->snapshot, &s->stack);
+        stacks_count(sample.fault ? s->memory : s->cpu, buf_cstr(&s->stack), sample.weight);
+    }
+}
+
+static void close_ring(struct sampler *s, struct thread *t)
+{
+    drain(s, t);
+    s->rings -= t->ring.fd >= 0;
+    perf_ring_close(&t->ring);
+}
+
+static void open_ring(struct sampler *s, struct thread *t)
+{
+    if (t->ring.fd >= 0 || t->no_ring)
+        return;
+    t->no_ring = s->config->no_perf || s->rings == SAMPLER_RINGS_MAX;
+    if (t->no_ring)
+        return;
+    t->no_ring = !perf_ring_open(&t->ring, t->tid);
+    if (t->no_ring && errno != ESRCH)
+        s->ring_error = errno;
+    s->rings += !t->no_ring;
+    s->any_ring = s->any_ring || !t->no_ring;
+}
+
+/* The sample stands for all the time that the thread has run since the one before. */
+static void sample_by_proc(struct sampler *s, struct thread *t)
+{
+    struct stacks *stacks = &t->process->stacks;
+
+    if (task_state(stacks->pid, t->tid).letter != 'R')
+        return;
+    uint64_t ran_us = task_times(stacks->pid, t->tid).ran_us;
+
+    if (ran_us <= t->sampled_us)
+        return;
+    stacks_refresh(stacks, s->now_us);
+    bool stopped = !stacks->python.layout && snapshot_by_stop(&s->snapshot, t->tid);
+
+    if (!stacks->python.layout && !stopped && task_state(stacks->pid, t->tid).letter)
+        s->unstoppable = true;
+    fold(s, t, stopped ? &s->snapshot : NULL, &s->stack);
+    stacks_count(s->cpu, buf_cstr(&s->stack), ran_us - t->sampled_us);
+    t->sampled_us = ran_us;
+}
+
+/* False: no thread needs it. */
+static bool tick(struct sampler *s)
+{
+    bool needed = false;
+
+    for (struct thread *t = s->threads; t; t = t->hh.next) {
+        if (t->no_ring && t->active) {
+            sample_by_proc(s, t);
+            needed = true;
+        }
+    }
+    return needed;
+}
+
+static void wait_for_samples(struct sampler *s, kith_time until_us)
+{
+    struct pollfd fds[SAMPLER_RINGS_MAX];
+    struct thread *of[SAMPLER_RINGS_MAX];
+    kith_time us = until_us - clock_now_us();
+    struct timespec time = {0};
+    nfds_t n = 0;
+
+    if (us > 0)
+        time = (struct timespec){us / KITH_SEC, us % KITH_SEC * 1000};
+    for (struct thread *t = s->threads; t; t = t->hh.next) {
+        if (t->ring.fd >= 0) {
+            of[n] = t;
+            fds[n++] = (struct pollfd){.fd = t->ring.fd, .events = POLLIN};
+        }
+    }
+    if (ppoll(fds, n, &time, NULL) <= 0)
+        return;
+    for (nfds_t i = 0; i < n; i++) {
+        if (fds[i].revents & (POLLHUP | POLLERR))
+            close_ring(s, of[i]);
+        else if (fds[i].revents)
+            drain(s, of[i]);
+    }
+}
+
+/* ---- a look at all ---- */
+
+static void look_at_sleep(struct sampler *s, struct thread *t)
+{
+    pid_t pid = t->process->stacks.pid;
+
+    t->state = task_state(pid, t->tid);
+    buf_reset(&t->wait);
+    if (t->state.letter == 'R' || !t->state.letter)
+        return;
+    struct task_wait wait = task_wait(pid, t->tid, t->state.letter);
+
+    snapshot_of_sleeper(&s->snapshot, pid, wait.sp, wait.pc);
+    fold(s, t, wait.pc ? &s->snapshot : NULL, &t->wait);
+    buf_printf(&t->wait, ";%s", wait.what);
+}
+
+static struct thread *find_thread(struct sampler *s, struct process *p, pid_t tid)
+{
+    struct thread *t;
+
+    HASH_FIND_INT(s->threads, &tid, t);
+    if (t && t->process == p)
+        return t;
+    s->too_many = s->too_many || HASH_COUNT(s->threads) == SAMPLER_THREADS_MAX;
+    if (t || HASH_COUNT(s->threads) == SAMPLER_THREADS_MAX)
+        return NULL;
+    t = mem_alloc(sizeof(*t));
+    *t = (struct thread){.tid = tid,
+                         .own_id = task_own_id(p->stacks.pid, tid),
+                         .process = p,
+                         .ring = {.fd = -1, .faults_fd = -1},
+                         .first = task_times(p->stacks.pid, tid)};
+    t->last = t->first;
+    t->sampled_us = t->first.ran_us;
+    HASH_ADD_INT(s->threads, tid, t);
+    return t;
+}
+
+/* One that has not run since the last look sleeps where it did, so a pool of idle threads costs one file each. */
+static void look_at_thread(struct sampler *s, struct thread *t)
+{
+    struct task_times now = task_times(t->process->stacks.pid, t->tid);
+    bool ran = now.ran_us != t->last.ran_us || now.turns != t->last.turns;
+
+    if (ran || !t->wait.len || !now.turns)
+        look_at_sleep(s, t);
+    if (now.turns)
+        t->last = now;
+    t->active = ran || !t->wait.len;
+    if (t->active || s->rings < EAGER_RINGS)
+        open_ring(s, t);
+    if (t->wait.len && t->look)
+        stacks_count(s->waits, buf_cstr(&t->wait), (uint64_t)(s->now_us - s->looked_us));
+    t->look = s->look;
+}
+
+/* NULL: it has ended, or was looked at already. All that a new process has used is counted. */
+static struct process *look_at_usage(struct sampler *s, pid_t pid)
+{
+    struct task_usage now;
+    struct process *p;
+
+    HASH_FIND_INT(s->processes, &pid, p);
+    if ((p && p->look == s->look) || !task_usage(pid, &now) || !now.resident_bytes)
+        return NULL;
+    if (!p) {
+        p = mem_alloc(sizeof(*p));
+        p->stacks.pid = pid;
+        if (s->look == 1)
+            p->usage = now;
+        HASH_ADD_INT(s->processes, stacks.pid, p);
+    }
+    for (unsigned i = 0; i < TASK_COUNTS; i++) {
+        if (now.counts[i] > p->usage.counts[i])
+            s->counts[i] += now.counts[i] - p->usage.counts[i];
+    }
+    p->usage = now;
+    p->look = s->look;
+    s->resident += now.resident_bytes;
+    return p;
+}
+
+static pid_t pid_at(const struct buf *list, size_t at)
+{
+    pid_t pid;
+
+    memcpy(&pid, list->data + at, sizeof(pid));
+    return pid;
+}
+
+/* Its children are appended to those that are still to be looked at. */
+static void look_at_process(struct sampler *s, pid_t pid, struct buf *pids)
+{
+    struct process *p = look_at_usage(s, pid);
+    struct buf tids = {0};
+
+    if (p)
+        task_threads(pid, &tids);
+    for (size_t at = 0; at < tids.len; at += sizeof(pid_t)) {
+        struct thread *t = find_thread(s, p, pid_at(&tids, at));
+
+        if (t)
+            look_at_thread(s, t);
+        if (t && s->config->family)
+            task_children(pid, t->tid, pids);
+    }
+    buf_deinit(&tids);
+}
+
+static void drop_thread(struct sampler *s, struct thread *t)
+{
+    uint64_t ran_us = t->last.ran_us - t->first.ran_us;
+
+    close_ring(s, t);
+    s->queued_us += t->last.queued_us - t->first.queued_us;
+    if (ran_us > s->busiest_us)
+        s->busiest_us = ran_us;
+    HASH_DEL(s->threads, t);
+    buf_deinit(&t->wait);
+    mem_free(t);
+}
+
+static void drop_unseen(struct sampler *s)
+{
+    struct process *p, *next_process;
+    struct thread *t, *next_thread;
+
+    HASH_ITER (hh, s->threads, t, next_thread) {
+        /* cppcheck-suppress uninitvar ; it does not see that the table sets it */
+        if (t->look != s->look)
+            drop_thread(s, t);
+    }
+    HASH_ITER (hh, s->processes, p, next_process) {
+        /* cppcheck-suppress uninitvar ; it does not see that the table sets it */
+        if (p->look == s->look)
+            continue;
+        HASH_DEL(s->processes, p);
+        stacks_deinit(&p->stacks);
+        mem_free(p);
+    }
+}
+
+static void note_sizes(struct sampler *s)
+{
+    if (s->look == 1)
+        s->memory_first = s->resident;
+    if (s->resident)
+        s->memory_last = s->resident;
+    if (s->resident > s->memory_most)
+        s->memory_most = s->resident;
+    if (HASH_COUNT(s->processes) > s->processes_most)
+        s->processes_most = HASH_COUNT(s->processes);
+    if (HASH_COUNT(s->threads) > s->threads_most)
+        s->threads_most = HASH_COUNT(s->threads);
+}
+
+/* Returns when the next one is due. */
+static kith_time look(struct sampler *s)
+{
+    kith_time began_us = clock_thread_cpu_us();
+    pid_t family = s->config->family, first = s->config->pid;
+    struct buf pids = {0};
+    struct process *known;
+
+    s->look++;
+    s->resident = 0;
+    HASH_FIND_INT(s->processes, &first, known);
+    if (s->look == 1 || known) /* once it has ended its number may become another's */
+        buf_append(&pids, &first, sizeof(first));
+    if (family && family != first && pids.len)
+        task_children(family, family, &pids);
+    for (size_t at = 0; at < pids.len; at += sizeof(pid_t))
+        look_at_process(s, pid_at(&pids, at), &pids);
+    buf_deinit(&pids);
+    drop_unseen(s);
+    note_sizes(s);
+    s->looked_us = s->now_us;
+    kith_time apart_us = s->look > 1 ? LOOK_SHARE * (clock_thread_cpu_us() - began_us) : 0;
+
+    return s->now_us +
+           (apart_us > SAMPLER_LOOK_US ? kith_time_min(apart_us, KITH_SEC) : SAMPLER_LOOK_US);
+}
+
+/* ---- the profile ---- */
+
+static json_t *figures_of(const struct sampler *s, kith_time took_us)
+{
+    const struct {
+        const char *name;
+        uint64_t value;
+    } figures[] = {
+        {"ms", (uint64_t)took_us / 1000},         {"user_ms", s->counts[TASK_USER_MS]},
+        {"system_ms", s->counts[TASK_SYSTEM_MS]}, {"queued_ms", s->queued_us / 1000},
+        {"busiest_ms", s->busiest_us / 1000},     {"major_faults", s->counts[TASK_MAJOR_FAULTS]},
+        {"disk_read", s->counts[TASK_DISK_READ]}, {"disk_written", s->counts[TASK_DISK_WRITTEN]},
+        {"read", s->counts[TASK_READ]},           {"written", s->counts[TASK_WRITTEN]},
+        {"io_calls", s->counts[TASK_IO_CALLS]},   {"memory_first", s->memory_first},
+        {"memory_last", s->memory_last},          {"memory_most", s->memory_most},
+        {"processes", s->processes_most},         {"threads", s->threads_most}};
+    json_t *ret = json_object();
+
+    for (size_t i = 0; i < sizeof(figures) / sizeof(figures[0]); i++)
+        json_object_set_new(ret, figures[i].name, json_integer((json_int_t)figures[i].value));
+    return ret;
+}
+
+static json_t *notes_of(const struct sampler *s, bool ended)
+{
+    const struct {
+        bool is;
+        const char *text;
+    } notes[] = {
+        {ended, "The process exited before the profile was complete."},
+        {s->unreadable, "Its memory may not be read, so functions have no names. kithd needs to be "
+                        "root, or to have CAP_SYS_PTRACE."},
+        {s->unstoppable && !s->unreadable,
+         "Neither perf events nor ptrace are allowed, so CPU time is shown by thread only."},
+        {s->other_python, "Python functions are named for CPython 3.11 to 3.13 only."},
+        {s->too_many, "It has more than 4096 threads, and the rest are omitted."}};
+    uint64_t samples = (s->counts[TASK_USER_MS] + s->counts[TASK_SYSTEM_MS]) * PROFILE_HZ / 1000;
+    json_t *ret = json_array();
+
+    if (s->ring_error)
+        json_array_append_new(
+            ret, json_sprintf("Perf events were refused (%s), so /proc was sampled in their place.",
+                              strerror(s->ring_error)));
+    if (s->lost)
+        json_array_append_new(ret,
+                              json_sprintf("%llu samples were lost, because the host is too busy.",
+                                           (unsigned long long)s->lost));
+    for (size_t i = 0; i < sizeof(notes) / sizeof(notes[0]); i++) {
+        if (notes[i].is)
+            json_array_append_new(ret, json_string(notes[i].text));
+    }
+    if (samples && samples < FEW_SAMPLES)
+        json_array_append_new(ret, json_sprintf("Only about %llu samples were taken, so CPU "
+                                                "percentages are rough: profile it for longer.",
+                                                (unsigned long long)samples));
+    return ret;
+}
+
+/* Returns how long it took. */
+static kith_time sample(struct sampler *s)
+{
+    kith_time began_us = s->now_us = clock_now_us(), end_us = began_us + s->config->for_us;
+    kith_time look_us = look(s), tick_us = began_us;
+
+    while (s->processes && s->now_us < end_us) {
+        wait_for_samples(s, kith_time_min(end_us, kith_time_min(look_us, tick_us)));
+        s->now_us = clock_now_us();
+        if (s->now_us >= look_us || s->now_us >= end_us) {
+            look_us = look(s);
+            tick_us = kith_time_min(tick_us, s->now_us + TICK_US);
+        }
+        if (s->now_us >= tick_us)
+            tick_us = tick(s) ? s->now_us + TICK_US : KITH_NEVER;
+    }
+    return s->now_us - began_us;
+}
+
+json_t *sampler_run(const struct sampler_config *config)
+{
+    struct sampler *s = mem_alloc(sizeof(*s));
+
+    s->config = config;
+    s->cpu = json_object();
+    s->waits = json_object();
+    s->memory = json_object();
+    kith_time took_us = sample(s);
+    bool ended = !s->processes;
+
+    s->look++;
+    drop_unseen(s);
+    json_t *profile =
+        json_pack("{s:s, s:o, s:o, s:o, s:o, s:o}", "method", s->any_ring ? "perf" : "proc",
+                  "figures", figures_of(s, took_us), "cpu", s->cpu, "waits", s->waits, "memory",
+                  s->memory, "notes", notes_of(s, ended));
+
+    if (!s->processes_most) {
+        json_decref(profile);
+        profile = NULL;
+    }
+    buf_deinit(&s->stack);
+    mem_free(s);
+    return profile;
+}

@@ -1,0 +1,33 @@
+#ifndef KITH_PROFILER_SAMPLER_H
+#define KITH_PROFILER_SAMPLER_H
+/*
+ * Takes a profile (profile_names.h) of a process and, optionally, of its descendants.
+ *
+ * Running threads are sampled with perf events (perf_ring.h). Where these are not allowed, /proc is polled PROFILE_HZ
+ * times a second for running threads. Python stacks are then read from memory, and other stacks by stopping the thread
+ * briefly.
+ *
+ * Every SAMPLER_LOOK_US it scans for new threads and processes, and records where sleeping threads wait. It may miss
+ * those with a shorter life. With many threads it scans less often, so that scanning takes 5 % of one core.
+ */
+#include "lib/base/time.h"
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <sys/types.h>
+
+#define SAMPLER_LOOK_US     (53 * KITH_MS)
+#define SAMPLER_THREADS_MAX 4096u /* more are left out */
+#define SAMPLER_RINGS_MAX   256u  /* for threads that have run; more are sampled by /proc */
+
+struct sampler_config {
+    pid_t pid;
+    pid_t family; /* all that descend from this process count, too; 0: none */
+    kith_time for_us;
+    bool no_perf;
+};
+
+/* Returns after that time, or when all processes have ended: a new reference. NULL: there is no such process. */
+json_t *sampler_run(const struct sampler_config *config);
+
+#endif

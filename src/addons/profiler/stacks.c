@@ -1,0 +1,84 @@
+#include "addons/profiler/stacks.h"
+
+#include "core/wire/text.h"
+
+#define REFRESH_US     (250 * KITH_MS)
+#define NAME_MAX_BYTES 300u
+
+void stacks_deinit(struct stacks *s)
+{
+    unwinder_free(s->unwinder);
+    *s = (struct stacks){.pid = s->pid};
+}
+
+void stacks_refresh(struct stacks *s, kith_time now_us)
+{
+    if (s->looked_us && now_us < s->looked_us + REFRESH_US)
+        return;
+    if (!s->unwinder || unwinder_is_stale(s->unwinder)) {
+        stacks_deinit(s);
+        s->unwinder = unwinder_new(s->pid);
+    }
+    /* An interpreter that has just been started may not say its version yet. */
+    if (s->unwinder && !s->python.layout && (!s->looked_us || s->python.runtime))
+        s->python = python_find(s->unwinder, s->pid);
+    s->looked_us = now_us;
+}
+
+/* Names are the program's own: any bytes. */
+static void add_name(struct buf *out, const char *name, struct arena *mem)
+{
+    struct bytes text = wire_text_make(mem, bytes_str(*name ? name : "?"), NAME_MAX_BYTES);
+
+    buf_str(out, out->len ? ";" : "");
+    for (size_t i = 0; i < text.len; i++)
+        buf_byte(out, text.data[i] == ';' || text.data[i] < ' ' ? '_' : text.data[i]);
+}
+
+/* A stripped library has symbols for its entries alone: what these call within it counts for them. */
+static void add_native(struct buf *out, struct unwinder *u, const uint64_t *addresses, unsigned n,
+                       struct arena *mem)
+{
+    for (unsigned i = n; i-- > 0;) {
+        const char *name = unwinder_name(u, addresses[i]);
+
+        if (*name != '?' || i + 1 == n ||
+            unwinder_file_of(u, addresses[i]) != unwinder_file_of(u, addresses[i + 1]))
+            add_name(out, name, mem);
+    }
+}
+
+void stacks_fold(struct stacks *s, const char *thread, pid_t own_id,
+                 const struct snapshot *snapshot, struct buf *ret)
+{
+    const char *functions[UNWINDER_DEPTH];
+    uint64_t addresses[UNWINDER_DEPTH];
+    struct arena mem = {0};
+    unsigned python = python_frames(&s->python, own_id, functions, &mem); /* first: it runs on */
+    unsigned all = s->unwinder && snapshot ? unwinder_walk(s->unwinder, snapshot, addresses) : 0;
+    unsigned native = python ? 0 : all;
+
+    while (native < all && unwinder_file_of(s->unwinder, addresses[native]) != s->python.file)
+        native++;
+    /* An address outside of all code is where a walk went wrong. */
+    while (native > 1 && !unwinder_file_of(s->unwinder, addresses[native - 1]))
+        native--;
+    buf_reset(ret);
+    add_name(ret, thread, &mem);
+    while (python)
+        add_name(ret, functions[--python], &mem);
+    add_native(ret, s->unwinder, addresses, native, &mem);
+    arena_deinit(&mem);
+}
+
+void stacks_count(json_t *stacks, const char *stack, uint64_t weight)
+{
+    if (json_object_size(stacks) >= STACKS_MAX && !json_object_get(stacks, stack))
+        stack = "[more stacks]";
+    json_t *known = json_object_get(stacks, stack);
+
+    if (known)
+        json_integer_set(known, json_integer_value(known) + (json_int_t)weight);
+    else if (weight)
+        json_object_set_new(stacks, stack, json_integer((json_int_t)weight));
+}

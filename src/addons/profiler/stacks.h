@@ -1,0 +1,34 @@
+#ifndef KITH_PROFILER_STACKS_H
+#define KITH_PROFILER_STACKS_H
+/*
+ * The stacks of one process, in the format of a profile (profile_names.h). In a thread that runs Python, the Python
+ * functions replace the interpreter's own frames. C functions in other files that they call are kept.
+ */
+#include "addons/profiler/python_frames.h"
+#include "lib/base/buf.h"
+#include "lib/base/time.h"
+
+#include <jansson.h>
+
+#define STACKS_MAX 20000u /* different ones of a kind; what comes then is counted as one */
+
+struct stacks { /* set `pid`, and zero the rest */
+    pid_t pid;
+    struct unwinder *unwinder;
+    struct python python;
+    kith_time looked_us; /* at what it has mapped */
+};
+
+void stacks_deinit(struct stacks *s);
+
+/* Loads the process's code, and now and then looks whether that is still the same. */
+void stacks_refresh(struct stacks *s, kith_time now_us);
+
+/* In place of what `ret` held. `snapshot` NULL: there is none. */
+void stacks_fold(struct stacks *s, const char *thread, pid_t own_id,
+                 const struct snapshot *snapshot, struct buf *ret);
+
+/* Adds to the weight of a stack in one of a profile's objects. */
+void stacks_count(json_t *stacks, const char *stack, uint64_t weight);
+
+#endif

@@ -1,0 +1,160 @@
+#include "api/http/allowed_hosts.h"
+
+#include "api/http/tls.h"
+#include "lib/base/buf.h"
+#include "lib/base/mem.h"
+
+#include <arpa/inet.h>
+#include <ctype.h>
+#include <netdb.h>
+#include <netinet/in.h>
+#include <resolv.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+#include <unistd.h>
+
+#define NAME_MAX_BYTES 254 /* with NUL; of DNS */
+
+struct allowed_hosts {
+    const struct allowed_hosts_config *config;
+    struct buf own; /* names of this host, each with its NUL */
+};
+
+/* ---- this host's own names ---- */
+
+static void add_own(struct allowed_hosts *a, const char *name)
+{
+    buf_append(&a->own, name, strlen(name) + 1);
+}
+
+static bool is_called(const struct hostent *e, const char *name)
+{
+    bool is = strcasecmp(e->h_name, name) == 0;
+
+    for (char **other = e->h_aliases; !is && *other; other++)
+        is = strcasecmp(*other, name) == 0;
+    return is;
+}
+
+/* "127.0.1.1 web1.example.com web1" is how a host learns its whole name. */
+static void add_from_file(struct allowed_hosts *a, const char *name)
+{
+    struct hostent *e;
+
+    sethostent(/* stay open= */ 0);
+    while ((e = gethostent())) {
+        if (!is_called(e, name))
+            continue;
+        add_own(a, e->h_name);
+        for (char **other = e->h_aliases; *other; other++)
+            add_own(a, *other);
+    }
+    endhostent();
+}
+
+static void add_with_domains(struct allowed_hosts *a, const char *name)
+{
+    struct __res_state resolver = {0};
+    char whole[2 * NAME_MAX_BYTES];
+
+    if (res_ninit(&resolver) != 0)
+        return;
+    for (char **domain = resolver.dnsrch; *domain; domain++) {
+        snprintf(whole, sizeof(whole), "%s.%s", name, *domain);
+        add_own(a, whole);
+    }
+    res_nclose(&resolver);
+}
+
+struct allowed_hosts *allowed_hosts_new(const struct allowed_hosts_config *config)
+{
+    struct allowed_hosts *a = mem_alloc(sizeof(*a));
+    char name[HOST_NAME_MAX + 1] = "";
+
+    a->config = config;
+    if (gethostname(name, sizeof(name) - 1) != 0 || name[0] == '\0')
+        return a;
+    add_own(a, name);
+    add_from_file(a, name);
+    if (!strchr(name, '.'))
+        add_with_domains(a, name);
+    return a;
+}
+
+void allowed_hosts_free(struct allowed_hosts *a)
+{
+    if (!a)
+        return;
+    buf_deinit(&a->own);
+    mem_free(a);
+}
+
+/* ---- a request's ---- */
+
+/* Without port, brackets, and the dot of a complete name. False: too long for one. */
+static bool bare_name(char ret[NAME_MAX_BYTES], const char *host)
+{
+    const char *end = host[0] == '[' ? strchr(host, ']') : strrchr(host, ':');
+    size_t len = end ? (size_t)(end - host) : strlen(host);
+
+    if (host[0] == '[' && len > 0) {
+        host++;
+        len--;
+    }
+    if (len > 0 && host[len - 1] == '.')
+        len--;
+    if (len == 0 || len >= NAME_MAX_BYTES)
+        return false;
+    memcpy(ret, host, len);
+    ret[len] = '\0';
+    return true;
+}
+
+static bool is_address(const char *name)
+{
+    struct in6_addr any;
+
+    return inet_pton(AF_INET, name, &any) == 1 || inet_pton(AF_INET6, name, &any) == 1;
+}
+
+static bool is_or_is_below(const char *name, const char *domain)
+{
+    size_t len = strlen(name), of_domain = strlen(domain);
+
+    if (of_domain > 0 && domain[of_domain - 1] == '.')
+        of_domain--;
+    return len >= of_domain && strncasecmp(name + len - of_domain, domain, of_domain) == 0 &&
+           (len == of_domain || name[len - of_domain - 1] == '.');
+}
+
+static bool is_own(const struct allowed_hosts *a, const char *name)
+{
+    const char *own = (const char *)a->own.data;
+
+    for (size_t at = 0; at < a->own.len; at += strlen(own + at) + 1) {
+        if (strcasecmp(own + at, name) == 0)
+            return true;
+    }
+    return false;
+}
+
+bool allowed_hosts_has(const struct allowed_hosts *a, const char *host)
+{
+    const struct allowed_hosts_config *c = a->config;
+    char name[NAME_MAX_BYTES];
+
+    if (!bare_name(name, host))
+        return false;
+    if (is_address(name) || is_or_is_below(name, "localhost") || is_own(a, name))
+        return true;
+    for (size_t i = 0; i < c->names_n; i++) {
+        if (strcasecmp(c->names[i], name) == 0)
+            return true;
+    }
+    for (size_t i = 0; i < c->domains_n; i++) {
+        if (is_or_is_below(name, c->domains[i]))
+            return true;
+    }
+    return c->tls && tls_is_for(c->tls, name);
+}

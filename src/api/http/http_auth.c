@@ -1,0 +1,328 @@
+#include "api/http/http_auth.h"
+
+#include "api/http/http_stream.h"
+#include "api/http/session.h"
+#include "core/auth/access_text.h"
+#include "core/wire/text.h"
+#include "lib/os/clock.h"
+#include "lib/os/listen.h"
+
+#include <netinet/in.h>
+
+#define NEEDS_TOKEN                                                                                \
+    "this needs a token, as X-Consul-Token or as a bearer token: one from `kith token create`, "   \
+    "or the token of this host (http.token in the data directory of kithd)"
+
+/* ---- who it is ---- */
+
+bool http_auth_is_own_token(const struct exchange *x, struct bytes is)
+{
+    struct bytes want = x->hub->token;
+    unsigned differ = is.len != want.len || !want.len;
+
+    for (size_t i = 0; i < want.len && !(is.len != want.len); i++)
+        differ |= is.data[i] ^ want.data[i];
+    return !differ;
+}
+
+static enum bearer_problem look_up(struct exchange *x)
+{
+    return rolebook_holder(&x->hub->rolebook, &x->holder, clock_wall_us(), &x->hub->subject);
+}
+
+static void by_token(struct exchange *x, struct bytes token)
+{
+    if (http_auth_is_own_token(x, token)) {
+        x->as = EXCHANGE_OWNER;
+        return;
+    }
+    x->problem = bearer_hash_text(&x->holder, token, &x->hub->cluster);
+    if (x->problem == BEARER_FOREIGN && ulid_is_zero(&x->hub->cluster))
+        x->problem = BEARER_UNKNOWN; /* this peer has heard of no token since it has joined */
+    if (!x->problem)
+        x->problem = look_up(x);
+    x->stray = x->problem == BEARER_UNKNOWN && !bytes_starts(token, bytes_str(BEARER_PREFIX));
+    x->as = x->problem ? EXCHANGE_GUEST : EXCHANGE_HOLDER;
+}
+
+/* Other ports of this host are the same site to a browser, and so are sent its cookies. One whose token is no longer
+ * good is as none. */
+static void by_session(struct exchange *x)
+{
+    struct bytes key =
+        x->session_key.len ? x->session_key : target_get(&x->target, SESSION_KEY_PARAMETER);
+
+    if (x->from_page || x->stranger.len || !x->hub->token.len ||
+        !session_has_key(x->session, key, x->hub->token))
+        return;
+    if (session_holds(x->session, x->hub->token, clock_wall_us()))
+        x->as = EXCHANGE_OWNER;
+    else if (session_holder(&x->holder, x->session, x->hub->token, clock_wall_us()) && !look_up(x))
+        x->as = EXCHANGE_HOLDER;
+}
+
+struct bytes http_auth_token(const struct exchange *x)
+{
+    return x->token.len ? x->token : target_get(&x->target, "token");
+}
+
+int http_auth_identify(struct exchange *x)
+{
+    struct bytes token = http_auth_token(x);
+
+    if (token.len)
+        by_token(x, token);
+    else if (x->session.len)
+        by_session(x);
+    if (!x->stranger.len || x->as != EXCHANGE_GUEST)
+        return 0;
+    answer_error(
+        x, 421, "unknown_host",
+        "this server is not known as " BYTES_FMT
+        ": use an address or the host's name, send a token, or start kithd with --http-name "
+        "NAME",
+        BYTES_ARG(x->stranger));
+    return 1;
+}
+
+enum bearer_problem http_auth_sign_in(struct exchange *x, struct bytes token)
+{
+    x->problem = BEARER_GOOD;
+    by_token(x, token);
+    return x->problem;
+}
+
+static bool goes_by_roles(const struct exchange *x)
+{
+    return x->as == EXCHANGE_HOLDER || (x->as == EXCHANGE_GUEST && x->hub->rolebook.anonymous);
+}
+
+/* His roles, until another exchange is looked at; NULL: he goes by none. */
+static const struct authority_subject *rights_subject(struct exchange *x)
+{
+    if (!goes_by_roles(x))
+        return NULL;
+    if (x->as == EXCHANGE_HOLDER)
+        x->problem = look_up(x);
+    else
+        rolebook_anonymous(&x->hub->rolebook, &x->hub->subject);
+    return &x->hub->subject;
+}
+
+/* ---- refusals ---- */
+
+static struct bytes client_of(const struct exchange *x, char text[INET6_ADDRSTRLEN])
+{
+    listen_address(text, INET6_ADDRSTRLEN, x->client);
+    return bytes_str(text);
+}
+
+/* The peer's door hears of it (core/control/access/authorize.h). */
+static void tell_peer(struct exchange *x, const struct authority_subject *who,
+                      struct access_decision says)
+{
+    static const struct token_rate rate = {HTTP_AUTH_TOLD_PER_SECOND, HTTP_AUTH_TOLD_BURST};
+    struct hub *hub = x->hub;
+    char client[INET6_ADDRSTRLEN];
+    struct buf verb = {0}, out = {0};
+    struct wire_error err;
+
+    if (!hub->tell ||
+        !token_bucket_take(&hub->told, rate, hub->now_us, 1, /* reserve_permille= */ 0)) {
+        hub->untold++;
+        return;
+    }
+    if (x->method == METHOD_GET) /* which stands for HEAD too */
+        buf_str(&verb, "GET");
+    else
+        route_allow(&verb, x->method);
+    buf_printf(&verb, " %s", x->match.route->path);
+    says.verb = wire_text_clip(buf_bytes(&verb), ACCESS_DECISION_VERB_MAX);
+    says.from = client_of(x, client);
+    says.who = who ? who->name : (struct bytes){0};
+    says.accessor = who && who->token ? who->token->accessor : (struct bytes){0};
+    says.more = hub->untold;
+    says.trace = x->trace;
+    hub->untold = 0;
+    if (wire_check(&access_decision_struct, &says, &err) !=
+        0) /* a name that is too long to be one */
+        says.needs_n = 0;
+    access_decision_encode(&out, &says);
+    hub->tell(hub->arg, WIRE_ACCESS_DECISION, buf_bytes(&out));
+    buf_deinit(&out);
+    buf_deinit(&verb);
+}
+
+static int refuse(struct exchange *x, const char *why)
+{
+    tell_peer(x, rights_subject(x), (struct access_decision){.why = bytes_str(why)});
+    answer_error(x, 403, "not_allowed", "%s", why);
+    return 1;
+}
+
+/* Consul's clients know a token that is not good by these three words. */
+void http_auth_refuse_token(struct exchange *x, enum bearer_problem problem)
+{
+    const char *why = bearer_problem_text(problem);
+    bool known = problem == BEARER_EXPIRED || problem == BEARER_REVOKED;
+
+    if (known)
+        (void)look_up(x);
+    tell_peer(x, known ? &x->hub->subject : NULL,
+              (struct access_decision){.why = bytes_str(why), .bad_token = true});
+    answer_error(x, 403, "not_allowed", "%s%s", x->consul ? "ACL not found: " : "",
+                 x->stray ? NEEDS_TOKEN : why);
+}
+
+void http_auth_refuse_login(struct exchange *x, const char *why)
+{
+    tell_peer(
+        x, /* who= */ NULL,
+        (struct access_decision){.why = wire_text_clip(bytes_str(why), ACCESS_DECISION_WHY_MAX),
+                                 .bad_token = true});
+    answer_error(x, 403, "not_allowed", "%s", why);
+}
+
+/* ---- whether he may ---- */
+
+bool http_auth_may_sign_in(struct exchange *x)
+{
+    if (x->from_page)
+        answer_error(x, 403, "not_allowed", "cross-site sign-in is not allowed");
+    else if (!x->from_here && !x->secure)
+        answer_error(x, 403, "not_allowed",
+                     "signing in from another host requires TLS: the token would cross the network "
+                     "unencrypted");
+    else
+        return true;
+    return false;
+}
+
+/* Without a token, and without a role for those who have none. */
+static bool is_for_guests(const struct exchange *x)
+{
+    return !x->hub->token.len || (x->from_here && x->match.route->effect == ROUTE_READS);
+}
+
+static int keep_pace(struct exchange *x)
+{
+    static const char why[] = "this token exceeds the request rate that its roles allow: slow down";
+    const struct authority_subject *who = rights_subject(x);
+
+    if (authority_keeps_pace(who, x->hub->now_us))
+        return 0;
+    tell_peer(x, who, (struct access_decision){.why = bytes_str(why)});
+    x->answer.retry = "1";
+    answer_error(x, 429, "busy", "%s", why);
+    return 1;
+}
+
+int http_auth_admit(struct exchange *x)
+{
+    enum route_effect effect = x->match.route->effect;
+    bool change = effect == ROUTE_CHANGES;
+
+    if (effect == ROUTE_OPEN)
+        return 0;
+    if (x->hub->rolebook_due && x->as != EXCHANGE_OWNER) {
+        answer_error(x, 503, "not_ready", "this host is starting: try again in a moment");
+        return 1;
+    }
+    if ((change || x->upgrades) && x->from_page)
+        return refuse(x, "cross-site changes and streams are not allowed");
+    if (change && x->hub->token.len && !x->from_here && !x->secure)
+        return refuse(x, "changes from another host require TLS: the token would cross the "
+                         "network unencrypted");
+    if (x->problem && !(x->stray && is_for_guests(x) && !x->hub->rolebook.anonymous)) {
+        http_auth_refuse_token(x, x->problem);
+        return 1;
+    }
+    if (x->as == EXCHANGE_GUEST && !is_for_guests(x) && !(x->from_here && goes_by_roles(x)))
+        return refuse(x, NEEDS_TOKEN);
+    return goes_by_roles(x) ? keep_pace(x) : 0;
+}
+
+enum bearer_problem http_auth_enter(struct exchange *x)
+{
+    if (!goes_by_roles(x) || x->match.route->effect == ROUTE_OPEN)
+        return BEARER_GOOD;
+    const struct authority_subject *who = rights_subject(x);
+
+    if (x->as == EXCHANGE_HOLDER && x->problem)
+        return x->problem;
+    x->hub->directory.who = authority_is_admin(who) ? NULL : who;
+    x->hub->directory.filtered = false;
+    return BEARER_GOOD;
+}
+
+void http_auth_leave(struct exchange *x)
+{
+    struct directory *d = &x->hub->directory;
+
+    if (x->stream)
+        http_stream_for(x->stream, x);
+    if (!d->who)
+        return;
+    x->answer.filtered = x->answer.filtered || d->filtered;
+    x->answer.fleeting = true; /* it is his, and not what the next one is to get */
+    d->who = NULL;
+}
+
+bool http_auth_need(struct exchange *x, enum access_right right, struct access_object object)
+{
+    const struct authority_subject *who = x->hub->directory.who;
+    struct access_rule need = {right, object};
+    struct authority_verdict verdict;
+    struct buf text = {0};
+
+    if (!who || may(who, right, object, &verdict))
+        return true;
+    tell_peer(x, who,
+              (struct access_decision){
+                  .needs = &need, .needs_n = 1, .role = verdict.role, .rule = verdict.rule});
+    access_explain(&text, who, &need, &verdict);
+    answer_error(x, 403, "not_allowed", "Permission denied: %s", buf_cstr(&text));
+    buf_deinit(&text);
+    return false;
+}
+
+bool http_auth_show(struct exchange *x, enum access_right right, enum object_kind kind,
+                    struct bytes name)
+{
+    return directory_shows(&x->hub->directory, right, kind, name);
+}
+
+bool http_auth_pass_route(struct exchange *x)
+{
+    struct access_rule need;
+
+    return !x->hub->directory.who || !route_needs(&need, &x->match, bytes_str(x->hub->name)) ||
+           http_auth_need(x, need.may, need.on);
+}
+
+/* These responses include the output of checks if the client may read it. Without a token, a client is a viewer. */
+static bool asks_as_viewer(const struct exchange *x)
+{
+    return x->as == EXCHANGE_GUEST && x->hub->token.len &&
+           (x->ask == WIRE_GET_WHY || x->ask == WIRE_GET_HEALTH);
+}
+
+bool http_auth_wrap(const struct exchange *x, struct buf *out)
+{
+    bool by_roles = (goes_by_roles(x) || asks_as_viewer(x)) && x->match.route->effect != ROUTE_OPEN;
+    char client[INET6_ADDRSTRLEN];
+
+    if (!by_roles && x->match.route->effect == ROUTE_READS)
+        return false;
+    struct bearing b = {.kind = (uint16_t)x->ask,
+                        .payload = buf_bytes(&x->question),
+                        .anonymous = by_roles && x->as == EXCHANGE_GUEST,
+                        .from = client_of(x, client)};
+
+    if (by_roles && x->as == EXCHANGE_HOLDER)
+        b.holder = x->holder;
+    if (b.payload.len > BEARING_PAYLOAD_MAX) /* the peer says that it cannot be read */
+        b.payload.len = 0;
+    bearing_encode(out, &b);
+    return true;
+}

@@ -1,0 +1,85 @@
+#include "api/http/server_internal.h"
+
+#include "lib/os/listen.h"
+
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+unsigned server_connections_allowed(void)
+{
+    struct rlimit files;
+
+    if (getrlimit(RLIMIT_NOFILE, &files) != 0 || files.rlim_cur == RLIM_INFINITY)
+        return SERVER_CONNECTIONS_MAX;
+    rlim_t half = files.rlim_cur / 2;
+    rlim_t rest = files.rlim_cur > SERVER_FILES_KEPT ? files.rlim_cur - SERVER_FILES_KEPT : 0;
+    rlim_t most = half > rest ? half : rest;
+
+    return most < SERVER_CONNECTIONS_MAX ? (unsigned)most : SERVER_CONNECTIONS_MAX;
+}
+
+/* For what is accepted: a client whose host has gone away says no farewell, so it is asked for a sign of life. What one
+ * who takes nothing leaves in the kernel is bounded, too. */
+static void set_options(int fd)
+{
+    const int on = 1, held = SERVER_HELD_BYTES, after_s = SERVER_SILENT_S / 2,
+              every_s = SERVER_SILENT_S / 6, times = 3;
+
+    setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &held, sizeof(held));
+    setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
+    setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &after_s, sizeof(after_s));
+    setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &every_s, sizeof(every_s));
+    setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &times, sizeof(times));
+}
+
+const char *server_address(const char *address)
+{
+    size_t len = strlen(SERVER_TLS);
+
+    return strncmp(address, SERVER_TLS, len) == 0 ? address + len : address;
+}
+
+int server_listen(struct server *s, const char *address, struct buf *why)
+{
+    struct listener *l = &s->listeners[s->listeners_n];
+    const char *bare = server_address(address);
+
+    if (s->listeners_n == SERVER_ADDRESSES_MAX) {
+        buf_printf(why, "%d addresses at most", SERVER_ADDRESSES_MAX);
+        return 1;
+    }
+    int fd = listen_open(bare, SOCK_STREAM, why);
+
+    if (fd < 0)
+        return 1;
+    set_options(fd);
+    l->daemon = server_start(s, fd, bare != address);
+    if (!l->daemon) {
+        buf_printf(why, "%s: libmicrohttpd does not start", address);
+        close(fd);
+        return 1;
+    }
+    l->epoll_fd = MHD_get_daemon_info(l->daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd;
+    s->listeners_n++;
+    return 0;
+}
+
+void server_join(struct server *s, struct pollset *p)
+{
+    for (unsigned i = 0; i < s->listeners_n; i++)
+        pollset_add_fd(p, &s->listeners[i].item, s->listeners[i].epoll_fd, /* tell= */ NULL,
+                       /* arg= */ NULL);
+    pollset_add_fd(p, &s->gone_item, s->gone_fd, /* tell= */ NULL, /* arg= */ NULL);
+    pollset_add_fd(p, &s->sockets.item, s->sockets.epoll_fd, /* tell= */ NULL, /* arg= */ NULL);
+}
+
+void server_leave(struct server *s)
+{
+    for (unsigned i = 0; i < s->listeners_n; i++)
+        pollset_remove(&s->listeners[i].item);
+    pollset_remove(&s->gone_item);
+    pollset_remove(&s->sockets.item);
+}

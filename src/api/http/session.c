@@ -1,0 +1,118 @@
+#include "api/http/session.h"
+
+#include "api/http/target.h"
+#include "core/pki/keys.h"
+#include "lib/base/ascii.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#define CONTEXT "kith session"
+
+void session_name(char ret[SESSION_NAME_SIZE], const struct ulid *self)
+{
+    snprintf(ret, SESSION_NAME_SIZE, "kith-%s", ulid_text(self).s);
+}
+
+/* In constant time. */
+static bool is_same(struct bytes a, struct bytes b)
+{
+    unsigned differ = 0;
+
+    if (a.len != b.len)
+        return false;
+    for (size_t i = 0; i < a.len; i++)
+        differ |= a.data[i] ^ b.data[i];
+    return !differ;
+}
+
+static void print_hex(struct buf *out, const struct key32 *key)
+{
+    ascii_print_hex(out, bytes_of(key->b, sizeof(key->b)));
+}
+
+/* "SECONDS.HASH" */
+void session_value(struct buf *out, struct bytes token, kith_time until_us)
+{
+    size_t at = out->len;
+    struct key32 mac;
+
+    buf_printf(out, "%" PRId64, until_us / KITH_SEC);
+    keys_mac(&mac, token, CONTEXT, bytes_of(out->data + at, out->len - at));
+    buf_byte(out, '.');
+    print_hex(out, &mac);
+}
+
+bool session_holds(struct bytes value, struct bytes token, kith_time now_us)
+{
+    const uint8_t *dot = value.len ? memchr(value.data, '.', value.len) : NULL;
+    struct buf right = {0};
+    uint64_t until_s;
+
+    if (!dot || !token.len ||
+        read_number(bytes_of(value.data, (size_t)(dot - value.data)), &until_s) != 0 ||
+        until_s > INT64_MAX / KITH_SEC || (kith_time)until_s * KITH_SEC <= now_us)
+        return false;
+    session_value(&right, token, (kith_time)until_s * KITH_SEC);
+    bool same = is_same(buf_bytes(&right), value);
+
+    buf_deinit(&right);
+    return same;
+}
+
+void session_key(struct buf *out, struct bytes value, struct bytes token)
+{
+    struct key32 mac;
+
+    keys_mac(&mac, token, CONTEXT " key", value);
+    print_hex(out, &mac);
+}
+
+bool session_has_key(struct bytes value, struct bytes key, struct bytes token)
+{
+    struct buf right = {0};
+
+    session_key(&right, value, token);
+    bool same = is_same(buf_bytes(&right), key);
+
+    buf_deinit(&right);
+    return same;
+}
+
+/* ---- of holders: "HOLDER-SECONDS.HASH" ---- */
+
+#define HOLDER_LEN (2 * sizeof(struct key32))
+
+/* What its hash is made with. */
+static struct key32 key_of(struct bytes holder_text, struct bytes token)
+{
+    struct key32 key;
+
+    keys_mac(&key, token, CONTEXT " of a holder", holder_text);
+    return key;
+}
+
+void session_holder_value(struct buf *out, const struct key32 *holder, struct bytes token,
+                          kith_time until_us)
+{
+    size_t at = out->len;
+
+    print_hex(out, holder);
+    struct key32 key = key_of(bytes_of(out->data + at, HOLDER_LEN), token);
+
+    buf_byte(out, '-');
+    session_value(out, bytes_of(key.b, sizeof(key.b)), until_us);
+}
+
+bool session_holder(struct key32 *ret, struct bytes value, struct bytes token, kith_time now_us)
+{
+    if (value.len <= HOLDER_LEN || value.data[HOLDER_LEN] != '-')
+        return false;
+    struct key32 key = key_of(bytes_of(value.data, HOLDER_LEN), token);
+
+    if (!session_holds(bytes_of(value.data + HOLDER_LEN + 1, value.len - HOLDER_LEN - 1),
+                       bytes_of(key.b, sizeof(key.b)), now_us))
+        return false;
+    return ascii_read_hex(bytes_of(value.data, HOLDER_LEN), ret->b, sizeof(ret->b));
+}

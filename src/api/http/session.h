@@ -1,0 +1,38 @@
+#ifndef KITH_HTTP_SESSION_H
+#define KITH_HTTP_SESSION_H
+/*
+ * Browser sessions: a cookie that is issued in exchange for the token, so that the page itself holds no secret. Pure.
+ *
+ * Sessions are stateless: the cookie contains its expiry time and a MAC of it, which only the host that accepted the
+ * token can compute (keys_mac()). A session therefore survives a restart of the daemon, and replacing the token
+ * invalidates all sessions. A copied cookie is valid until it expires.
+ */
+#include "core/wire/value.h"
+#include "lib/base/buf.h"
+#include "lib/base/time.h"
+
+#define SESSION_US        (7 * 24 * KITH_HOUR)
+#define SESSION_NAME_SIZE 32
+
+/* The cookie's name, of this peer: browsers do not tell the ports of one host apart. */
+void session_name(char ret[SESSION_NAME_SIZE], const struct ulid *self);
+
+/* Its value, good until then (clock_wall_us()). */
+void session_value(struct buf *out, struct bytes token, kith_time until_us);
+
+/* Whether it was given for this token, and is good still. */
+bool session_holds(struct bytes value, struct bytes token, kith_time now_us);
+
+/* Browsers send a cookie to every port of its host. So it is valid only with its key, which the page keeps in the
+ * storage of its origin. The page sends the key as a header, or in the query where it cannot set headers. */
+#define SESSION_KEY_HEADER    "X-Kith-Session-Key"
+#define SESSION_KEY_PARAMETER "session_key"
+void session_key(struct buf *out, struct bytes value, struct bytes token);
+bool session_has_key(struct bytes value, struct bytes key, struct bytes token);
+
+/* The cookie of the holder of another token: it names the token's hash, and is valid as long as the token is. */
+void session_holder_value(struct buf *out, const struct key32 *holder, struct bytes token,
+                          kith_time until_us);
+bool session_holder(struct key32 *ret, struct bytes value, struct bytes token, kith_time now_us);
+
+#endif

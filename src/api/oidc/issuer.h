@@ -1,0 +1,31 @@
+#ifndef KITH_OIDC_ISSUER_H
+#define KITH_OIDC_ISSUER_H
+/*
+ * What a client asks of an OpenID Connect issuer. Sources: OpenID Connect Core and Discovery 1.0; RFC 6749, 7517 and
+ * 7636. This module does not verify ID tokens (api/http/jwt.h).
+ *
+ * Requests block, as in fetch.h. A function that fails appends the reason to *why.
+ */
+#include "api/oidc/fetch.h"
+
+/* The issuer's metadata, which the caller releases, or NULL. Its endpoints are https, unless the issuer is on
+ * loopback. */
+json_t *oidc_discover(const char *issuer, struct buf *why);
+
+/* Appends a JWK set with only what verifies signatures: no certificates, and nothing private. Fails if there is no
+ * such key, or if the result does not fit into a login_row. */
+bool oidc_public_keys(struct buf *out, const json_t *set, struct buf *why);
+/* Likewise, with the keys that the issuer publishes now. For `ret_max_age_s`, see struct oidc_request. */
+bool oidc_fetch_keys(struct buf *out, const json_t *metadata, long *ret_max_age_s, struct buf *why);
+
+struct oidc_grant {
+    const char *code, *verifier, *redirect_uri;
+    const char *client;
+    const char *secret; /* NULL: a public client */
+};
+
+/* Redeems an authorization code, and appends the ID token. */
+bool oidc_redeem(struct buf *out, const json_t *metadata, const struct oidc_grant *grant,
+                 struct buf *why);
+
+#endif

@@ -1,0 +1,32 @@
+#ifndef KITH_QUERY_QUERY_H
+#define KITH_QUERY_QUERY_H
+/*
+ * Evaluates a prepared query: which endpoints of which service it selects. HTTP and DNS use this; they find the query
+ * by its name (core/control/endpoints/queries.h) and read the services. Source: Consul's API documentation of prepared
+ * queries, 1.15.
+ *
+ * A template matches all names that begin with its own. In its service, tags and failover, these variables refer to the
+ * requested name:
+ *
+ *     ${name.full}     the whole name
+ *     ${name.prefix}   the template's own name
+ *     ${name.suffix}   the rest
+ *     ${match(N)}      group N of the template's regular expression; empty if that does not match
+ */
+#include "core/wire/effect.h"
+#include "lib/base/arena.h"
+
+#define QUERY_STEPS 10000u /* that a template's expression may take */
+
+/* The query as it is for this name. What its expression would take too long for is as if it did not fit. All in mem, or
+ * borrowed. */
+struct prepared_query query_for(const struct prepared_query *q, struct bytes name,
+                                struct arena *mem);
+/* Why it can never be answered; NULL: it can. */
+const char *query_fault(const struct prepared_query *q, struct arena *mem);
+
+/* The endpoint is one that it asks for. `node`: its member; NULL: it is not known. */
+bool query_wants(const struct prepared_query *q, const struct lookup_service *s,
+                 const struct lookup_endpoint *e, const struct lookup_member *node);
+
+#endif

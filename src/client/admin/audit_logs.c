@@ -1,0 +1,185 @@
+#include "client/admin/audit_logs.h"
+
+#include "core/audit/audit_line.h"
+#include "core/auth/authority.h"
+#include "lib/base/mem.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define FORWARD_TIMEOUT_MS 12000 /* the connected host reports a silent host earlier */
+
+/* ---- hosts ---- */
+
+static bool has_name_or_id(const struct member_info *m, const char *name)
+{
+    struct ulid id;
+
+    return bytes_equal_str(m->name, name) ||
+           (ulid_parse(&id, bytes_str(name)) == 0 && ulid_equal(&id, &m->id));
+}
+
+static void warn_of_unseen(struct connection *conn)
+{
+    struct ask_may query = {.need = {ACCESS_RIGHT_SEE, authority_all(OBJECT_KIND_NODE)}};
+    struct ask a = connection_try(conn, WIRE_ASK_MAY, &query, ASK_TIMEOUT_MS);
+
+    if (a.result == KITH_CLIENT_OK && a.kind == WIRE_MAY_TOLD &&
+        !((const struct may_told *)a.answer)->allowed)
+        kith_tell("your roles lack `see` on node:*, so hosts that you may not see are omitted, "
+                  "with their logs and the heads that they hold");
+}
+
+int audit_logs_list_hosts(struct audit_hosts *ret, struct connection *conn, const char *only)
+{
+    int status;
+    const struct audit_settings *settings =
+        connection_request(conn, WIRE_GET_AUDIT_SETTINGS, &(struct get_audit_settings){0},
+                           WIRE_AUDIT_SETTINGS, &status);
+    const struct member_list *list =
+        settings ? connection_request(conn, WIRE_GET_MEMBERS, &(struct get_members){0},
+                                      WIRE_MEMBER_LIST, &status)
+                 : NULL;
+    bool found = false;
+
+    *ret = (struct audit_hosts){0};
+    if (!list)
+        return status;
+    ret->on = settings->on;
+    ret->items = mem_alloc((list->members_n + 1) * sizeof(*ret->items));
+    for (; ret->count < list->members_n; ret->count++) {
+        const struct member_info *m = &list->members[ret->count];
+        struct audit_host *host = &ret->items[ret->count];
+
+        *host = (struct audit_host){.id = m->id,
+                                    .alive = m->state == MEMBER_STATE_ALIVE ||
+                                             m->state == MEMBER_STATE_SUSPECT,
+                                    .chosen = !only || has_name_or_id(m, only)};
+        snprintf(host->name, sizeof(host->name), BYTES_FMT, BYTES_ARG(m->name));
+        found = found || host->chosen;
+    }
+    if (!ret->count)
+        return kith_failed("you may not see any host, so no log can be read: your roles need "
+                           "`see` on node:* in addition to `read` on access");
+    warn_of_unseen(conn);
+    return found
+               ? KITH_DONE
+               : kith_failed("\"%s\" is neither a host nor a command: see `kith members` and `kith "
+                             "help audit`",
+                             only);
+}
+
+/* ---- lines ---- */
+
+/* NULL: the reason was appended to *why. */
+static const void *request_forwarded(struct connection *conn, enum wire_kind kind,
+                                     const void *query, enum wire_kind expected, struct buf *why)
+{
+    struct ask a =
+        connection_try(conn, kind, query, connection_timeout_ms(conn, FORWARD_TIMEOUT_MS));
+    const struct failed *failed = a.answer;
+
+    if (a.result == KITH_CLIENT_OK && a.kind == expected)
+        return a.answer;
+    if (a.result == KITH_CLIENT_OK && a.kind == WIRE_FAILED)
+        buf_append(why, failed->text.data, failed->text.len);
+    else
+        buf_str(why, "no response");
+    return NULL;
+}
+
+int audit_logs_read_host(struct connection *conn, const struct audit_host *host,
+                         struct get_audit query, audit_consumer *consume, void *arg,
+                         struct buf *why)
+{
+    struct ulid_text id = ulid_text(&host->id);
+    uint32_t wanted = query.newest;
+    int status = KITH_DONE;
+
+    query.node = bytes_str(id.s);
+    if (!host->alive) {
+        buf_str(why, "it is not alive");
+        return KITH_FAILED;
+    }
+    do {
+        const struct audit_page *page =
+            request_forwarded(conn, WIRE_GET_AUDIT, &query, WIRE_AUDIT_PAGE, why);
+
+        if (!page)
+            return KITH_FAILED;
+        status = consume(arg, page->lines);
+        for (struct bytes rest = page->lines, line; query.newest && audit_line_next(&rest, &line);)
+            query.newest--;
+        query.file = wanted && !query.newest ? 0 : page->file;
+        query.offset = page->offset;
+        if (!query.file && page->behind.len)
+            buf_printf(why, "its newest lines cannot be written to its files (" BYTES_FMT ")",
+                       BYTES_ARG(page->behind));
+        arena_reset(conn->mem);
+    } while (status == KITH_DONE && query.file);
+    return why->len ? KITH_FAILED : status;
+}
+
+int audit_logs_read_all(struct connection *conn, const struct audit_hosts *hosts,
+                        struct get_audit query, audit_consumer *consume, void *arg,
+                        uint32_t *ret_missing)
+{
+    int status = KITH_DONE;
+    struct buf why = {0};
+
+    *ret_missing = 0;
+    for (uint32_t i = 0; status == KITH_DONE && i < hosts->count; i++) {
+        const struct audit_host *host = &hosts->items[i];
+
+        buf_reset(&why);
+        if (host->chosen)
+            status = audit_logs_read_host(conn, host, query, consume, arg, &why);
+        if (!why.len)
+            continue;
+        (void)kith_failed("lines of the host %s may be missing: %s", host->name, buf_cstr(&why));
+        ++*ret_missing;
+        status = KITH_DONE;
+    }
+    buf_deinit(&why);
+    return status;
+}
+
+/* ---- heads ---- */
+
+static bool read_heads_at(struct buf *out, struct connection *conn, const struct audit_host *holder,
+                          const struct audit_host *of)
+{
+    struct ulid_text node = ulid_text(&holder->id), log = ulid_text(&of->id);
+    struct get_audit_heads query = {.node = bytes_str(node.s), .of = bytes_str(log.s)};
+    struct buf why = {0};
+    const struct audit_heads *heads =
+        request_forwarded(conn, WIRE_GET_AUDIT_HEADS, &query, WIRE_AUDIT_HEADS, &why);
+
+    for (uint32_t i = 0; heads && i < heads->notes_n; i++) {
+        struct bytes note = heads->notes[i];
+
+        if (!out->len || !memmem(out->data, out->len, note.data, note.len))
+            buf_append(out, note.data, note.len);
+    }
+    if (!heads)
+        kith_tell("%s did not report which heads it holds for the log of %s: %s", holder->name,
+                  of->name, buf_cstr(&why));
+    buf_deinit(&why);
+    return heads != NULL;
+}
+
+uint32_t audit_logs_read_heads(struct buf *out, struct connection *conn,
+                               const struct audit_hosts *hosts, uint32_t of)
+{
+    uint32_t silent = 0, witnesses = 0;
+
+    for (uint32_t i = 0; i < hosts->count && witnesses < AUDIT_WITNESSES; i++) {
+        const struct audit_host *holder = &hosts->items[(of + i) % hosts->count];
+
+        if (!holder->alive)
+            continue;
+        silent += !read_heads_at(out, conn, holder, &hosts->items[of]);
+        witnesses += i > 0;
+    }
+    return silent;
+}

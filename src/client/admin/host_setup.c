@@ -1,0 +1,420 @@
+#include "client/admin/host_setup.h"
+
+#include "client/admin/credentials.h"
+#include "lib/base/default_ports.h"
+#include "lib/base/ipaddr.h"
+#include "lib/os/file.h"
+#include "lib/os/own_addr.h"
+#include "lib/os/spawn.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <pwd.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define TOKEN_FILE "/etc/kith/token"
+#define LOG_FILE   "/var/log/kithd.log"
+#define SYSTEMD    "/run/systemd/system" /* sd_booted(3) */
+/* The package creates it, so that services do not share `nobody` with other programs. */
+#define SERVICE_USER "kith"
+
+#define TOKEN_BEGIN "-----BEGIN KITH TOKEN-----\n"
+#define TOKEN_END   "\n-----END KITH TOKEN-----\n"
+#define READY_US    (15 * KITH_SEC) /* for the daemon to respond */
+
+/* ---- the token on a command line: one word ---- */
+
+void host_setup_print_token(struct buf *out, struct bytes encoded)
+{
+    struct buf text = {0};
+
+    token_to_text(&text, encoded);
+    const char *body = buf_cstr(&text) + strlen(TOKEN_BEGIN), *end = strstr(body, TOKEN_END);
+
+    for (; body < end; body++) {
+        if (!isspace((unsigned char)*body))
+            buf_byte(out, (uint8_t)*body);
+    }
+    keys_wipe(text.data, text.len);
+    buf_deinit(&text);
+}
+
+bool host_setup_read_token(struct buf *ret, const char *word)
+{
+    struct buf text = {0};
+    int r = strlen(word) < 100 ? file_read(&text, word, KEYFILE_MAX_BYTES) : FILE_ABSENT;
+
+    if (r == FILE_ABSENT)
+        buf_printf(&text, TOKEN_BEGIN "%s" TOKEN_END, word);
+    int problem = token_from_text(ret, buf_bytes(&text));
+
+    keys_wipe(text.data, text.len);
+    buf_deinit(&text);
+    return !problem;
+}
+
+/* ---- files ---- */
+
+static int write_token(const struct host_setup *s, struct bytes encoded)
+{
+    struct buf text = {0};
+    struct token token;
+    struct grant grant;
+    int problem = token_open(&token, &grant, encoded, clock_wall_us() / KITH_MS, s->conn->mem);
+
+    if (problem)
+        return kith_failed("%s", token_problem_text(problem));
+    /* remote/steps.sh reads this line while the daemon is stopped. */
+    buf_printf(&text, "The join token of cluster %s. It is a secret.\n",
+               ulid_text(&grant.cluster).s);
+    token_to_text(&text, encoded);
+    int r = file_make_directory("/etc/kith", 0755);
+
+    if (r == 0)
+        r = file_write(TOKEN_FILE, buf_bytes(&text), 0600);
+    keys_wipe(text.data, text.len);
+    buf_deinit(&text);
+    return r ? kith_failed("cannot write %s: %s", TOKEN_FILE, strerror(-r)) : KITH_DONE;
+}
+
+/* Loopback is included because the manual's examples use it. */
+static void print_listeners(struct buf *text, const char *key, const char *addr, int port)
+{
+    bool is_v6 = strchr(addr, ':') && addr[0] != '[';
+
+    buf_printf(text, "%s: [\"%s%s%s:%d\"", key, is_v6 ? "[" : "", addr, is_v6 ? "]" : "", port);
+    if (strcmp(addr, "127.0.0.1") != 0)
+        buf_printf(text, ", \"127.0.0.1:%d\"", port);
+    buf_str(text, "]\n");
+}
+
+void host_setup_print_config(struct buf *out, const char *addr, const char *api_addr,
+                             const char *name, const char *user)
+{
+    buf_printf(out,
+               "# Configuration of kithd, written by `kith setup`. Every flag of kithd is a key "
+               "here:\n"
+               "# kithd --sample shows them all.\n"
+               "bind: \"%s\"\n"
+               "token: " TOKEN_FILE "\n",
+               addr);
+    print_listeners(out, "http", api_addr, PORT_HTTP_API);
+    print_listeners(out, "dns", api_addr, PORT_DNS);
+    if (name)
+        buf_printf(out, "name: \"%s\"\n", name);
+    if (user)
+        buf_printf(out, "user: %s\n", user);
+}
+
+static int write_config(const struct host_setup *s, const char *addr, const char *api_addr)
+{
+    struct buf text = {0};
+
+    host_setup_print_config(&text, addr, api_addr, s->name,
+                            getpwnam(SERVICE_USER) ? SERVICE_USER : NULL);
+    int r = file_create(HOST_SETUP_CONFIG, buf_bytes(&text), 0644);
+
+    buf_deinit(&text);
+    return r ? kith_failed("cannot write %s: %s", HOST_SETUP_CONFIG, strerror(-r)) : KITH_DONE;
+}
+
+/* ---- the daemon ---- */
+
+static int run_program(const char *const *argv)
+{
+    int status = spawn_run(&(struct spawn_plan){.argv = argv}).status;
+
+    return WIFEXITED(status) ? WEXITSTATUS(status) : SPAWN_ABSENT;
+}
+
+/* Next to this program, in the sbin next to its directory, or in $PATH. */
+static const char *find_kithd(struct arena *mem)
+{
+    char self[4096];
+    ssize_t len = readlink("/proc/self/exe", self, sizeof(self) - 1);
+
+    self[len > 0 ? len : 0] = '\0';
+    char *slash = strrchr(self, '/');
+
+    if (slash)
+        *slash = '\0';
+    char *paths[] = {arena_printf(mem, "%s/kithd", self),
+                     arena_printf(mem, "%s/../sbin/kithd", self)};
+
+    for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++) {
+        if (access(paths[i], X_OK) == 0)
+            return paths[i];
+    }
+    return "kithd";
+}
+
+/* It forks twice, so that the daemon is not a child of this process. */
+static void start_detached(const char *program)
+{
+    pid_t pid = spawn_fork(/* death_signal= */ 0);
+
+    if (pid == 0 && setsid() >= 0) {
+        int file = open(LOG_FILE, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0640),
+            log = file >= 0 ? file : SPAWN_INHERIT;
+        struct spawn_plan plan = {
+            .argv = (const char *const[]){"kithd", "--config", HOST_SETUP_CONFIG, NULL},
+            .program = program,
+            .fds = {SPAWN_NULL, log, log},
+            .fds_n = 3,
+            .defaults = SPAWN_SIGNAL(SIGPIPE)};
+        pid_t kithd;
+
+        (void)spawn_start(&kithd, &plan);
+        if (file >= 0)
+            close(file);
+    }
+    if (pid == 0)
+        _exit(0);
+    if (pid > 0)
+        (void)spawn_wait(pid);
+}
+
+/* Waits until so many members are alive. Returns the daemon's latest response, or NULL. */
+static const struct info *wait_for_daemon(const struct host_setup *s, uint32_t members)
+{
+    const struct get_info request = {0};
+    kith_time until_us = clock_now_us() + READY_US;
+    const struct info *info = NULL;
+
+    do {
+        struct ask a = connection_try(s->conn, WIRE_GET_INFO, &request, 1000);
+
+        if (a.result == KITH_CLIENT_OK && a.kind == WIRE_INFO)
+            info = a.answer;
+        if (info && !ulid_is_zero(&info->cluster) && info->members_alive >= members)
+            break;
+        connection_close(s->conn);
+        ask_pause();
+    } while (clock_now_us() < until_us);
+    return info;
+}
+
+static int start_daemon(const struct host_setup *s, bool joins)
+{
+    bool systemd = access(SYSTEMD, F_OK) == 0;
+
+    if (!systemd)
+        start_detached(find_kithd(s->conn->mem));
+    else if (run_program((const char *const[]){"systemctl", "enable", "--now", "kithd", NULL}) != 0)
+        return kith_failed("systemd did not start the daemon: see `systemctl status kithd`");
+    uint32_t members = joins ? 2 : 1;
+    const struct info *info = wait_for_daemon(s, members);
+    const char *log = systemd ? "`journalctl -u kithd`" : LOG_FILE;
+
+    if (!info)
+        return kith_failed("the daemon does not respond: see %s", log);
+    if (info->members_alive < members && joins)
+        return kith_failed("the daemon is running, but no other host responds: see %s", log);
+    if (info->members_alive < members)
+        return kith_failed(
+            "the daemon is running, but has not joined a cluster: see %s.\n"
+            "If this host has lost its data, give it a token that names a running host, and "
+            "restart kithd:\n"
+            "  kith token new --seed ADDR --out " TOKEN_FILE
+            " --force\nIf no other host is left, stop kithd, remove " HOST_SETUP_CONFIG
+            " and run `kith setup`",
+            log);
+    buf_printf(s->out, BYTES_FMT " is a member of cluster %s, with %u alive\n",
+               BYTES_ARG(info->name), ulid_text(&info->cluster).s, info->members_alive);
+    return KITH_DONE;
+}
+
+/* ---- the first host, and the next ones ---- */
+
+static void wipe_secret(struct buf *secret)
+{
+    if (secret->len)
+        keys_wipe(secret->data, secret->len);
+    buf_deinit(secret);
+}
+
+static void print_invitation(const struct host_setup *s, const struct cluster_keys *keys,
+                             const char *addr)
+{
+    struct bytes seed = bytes_str(addr);
+    struct buf encoded = {0};
+
+    credentials_issue_host_token(&encoded, keys, &seed, 1, /* founder= */ false);
+    buf_str(s->out,
+            "\n"
+            "Run this as root on each additional host within a day (the token is a secret):\n\n"
+            "  kith setup ");
+    host_setup_print_token(s->out, buf_bytes(&encoded));
+    buf_str(s->out, "\n\n");
+    wipe_secret(&encoded);
+}
+
+static int write_own_token(const struct host_setup *s, const struct cluster_keys *keys,
+                           const char *addr, bool founder)
+{
+    struct bytes seed = bytes_str(addr);
+    struct buf encoded = {0};
+
+    credentials_issue_host_token(&encoded, keys, &seed, 1, founder);
+    int status = write_token(s, buf_bytes(&encoded));
+
+    wipe_secret(&encoded);
+    return status;
+}
+
+/* The founder's token does not stay: with it, a host that lost its data would start a second cluster with the same
+ * id. */
+static int found_cluster(const struct host_setup *s, const struct cluster_keys *keys,
+                         const char *addr)
+{
+    int status = write_own_token(s, keys, addr, /* founder= */ true);
+
+    if (status == KITH_DONE)
+        status = write_config(s, addr, addr);
+    if (status == KITH_DONE)
+        status = start_daemon(s, /* joins= */ false);
+    return status == KITH_DONE ? write_own_token(s, keys, addr, /* founder= */ false) : status;
+}
+
+/* NULL: the error has been reported. */
+static const char *choose_address(const struct host_setup *s)
+{
+    char *all;
+
+    if (s->bind)
+        return s->bind;
+    const char *addr = own_addr_only(s->conn->mem, &all);
+
+    if (!addr)
+        kith_failed(
+            *all ? "this host has several addresses: use --bind to choose the one that other "
+                   "hosts reach: %s"
+                 : "this host has only a loopback address%s: other hosts could not reach it",
+            all);
+    return addr;
+}
+
+bool host_setup_is_done(void)
+{
+    return access(HOST_SETUP_CONFIG, F_OK) == 0;
+}
+
+static bool daemon_responds(const struct host_setup *s)
+{
+    const struct get_info request = {0};
+    struct ask a = connection_try(s->conn, WIRE_GET_INFO, &request, 1000);
+
+    connection_close(s->conn);
+    return a.result == KITH_CLIENT_OK;
+}
+
+/* A host that has joined cannot invite others, but its daemon may need to be started. */
+static int resume_member(const struct host_setup *s, const char *keys)
+{
+    if (daemon_responds(s))
+        return kith_failed(
+            "this host is set up and its daemon is running; %s, which is needed to invite hosts, "
+            "is not here: run `kith setup` where the cluster was created",
+            keys);
+    return start_daemon(s, /* joins= */ false);
+}
+
+int host_setup_create(const struct host_setup *s)
+{
+    struct cluster_keys keys = {0};
+    struct buf path = {0};
+    const char *addr = choose_address(s);
+    bool known = operator_dir_path(s->conn, &path, OPERATOR_DIR_CLUSTER_FILE) &&
+                 access(buf_cstr(&path), F_OK) == 0;
+    int status = addr ? KITH_DONE : KITH_FAILED;
+
+    if (status == KITH_DONE && host_setup_is_done() && !known) {
+        status = resume_member(s, buf_cstr(&path));
+        buf_deinit(&path);
+        return status;
+    }
+    if (status == KITH_DONE)
+        status = known ? operator_dir_read_cluster(s->conn, &keys)
+                       : credentials_create_cluster(&keys, s->conn,
+                                                    (struct key_options){.name = s->name});
+    if (status == KITH_DONE && !host_setup_is_done())
+        status = found_cluster(s, &keys, addr);
+    else if (status == KITH_DONE && !daemon_responds(s))
+        status = start_daemon(s, /* joins= */ false);
+    if (status == KITH_DONE)
+        print_invitation(s, &keys, addr);
+    keys_wipe(&keys.issuer_seed, sizeof(keys.issuer_seed));
+    keys_wipe(&keys.ring_secret, sizeof(keys.ring_secret));
+    buf_deinit(&path);
+    return status;
+}
+
+int host_setup_join(const struct host_setup *s, const char *word)
+{
+    struct buf encoded = {0};
+    struct token token;
+    struct grant grant;
+    int status =
+        host_setup_read_token(&encoded, word)
+            ? KITH_DONE
+            : kith_misused(
+                  "that is neither a token nor a file with one: copy the whole line that "
+                  "`kith setup` printed on the first host. To set up a host over ssh, give "
+                  "USER@HOST");
+    int problem = status ? 0
+                         : token_open(&token, &grant, buf_bytes(&encoded),
+                                      clock_wall_us() / KITH_MS, s->conn->mem);
+    const char *addr = s->bind;
+
+    if (status == KITH_DONE && problem)
+        status = kith_failed("%s", token_problem_text(problem));
+    if (status == KITH_DONE && grant.kind != PRINCIPAL_KIND_NODE)
+        status =
+            kith_failed("this token is for a user, not for a host: use it with `kith key new`");
+    if (status == KITH_DONE && !addr && token.seeds_n > 0)
+        addr = own_addr_towards(s->conn->mem, token.seeds[0]);
+    if (status == KITH_DONE && !addr && !(addr = choose_address(s)))
+        status = KITH_FAILED;
+    if (status == KITH_DONE)
+        status = write_token(s, buf_bytes(&encoded));
+    if (status == KITH_DONE)
+        status = write_config(s, addr, addr);
+    wipe_secret(&encoded);
+    if (status == KITH_DONE)
+        status = start_daemon(s, /* joins= */ true);
+    return status;
+}
+
+static int write_token_text(const struct host_setup *s, const char *text)
+{
+    struct buf encoded = {0};
+    int problem = token_from_text(&encoded, bytes_str(text));
+    int status = problem ? kith_failed("%s", token_problem_text(problem))
+                         : write_token(s, buf_bytes(&encoded));
+
+    wipe_secret(&encoded);
+    return status;
+}
+
+int host_setup_join_remotely(const struct host_setup *s, const char *token,
+                             const char *founder_token)
+{
+    const char *addr = s->bind;
+    /* HTTP and DNS serve reads without a token, so they must not listen on a public address. */
+    bool is_public = ipaddr_scope(bytes_str(addr)) == IPADDR_PUBLIC;
+
+    if (host_setup_is_done())
+        return kith_failed(HOST_SETUP_CONFIG " exists: this host is already set up");
+    int status = write_token_text(s, founder_token ? founder_token : token);
+
+    if (status == KITH_DONE)
+        status = write_config(s, addr, is_public ? "127.0.0.1" : addr);
+    if (status == KITH_DONE)
+        status = start_daemon(s, /* joins= */ !founder_token);
+    return status == KITH_DONE && founder_token ? write_token_text(s, token) : status;
+}

@@ -1,0 +1,45 @@
+#ifndef KITH_ADMIN_HOST_SETUP_H
+#define KITH_ADMIN_HOST_SETUP_H
+/*
+ * Makes the host that this process runs on a member of a cluster. It needs root. The host then has
+ *
+ *     /etc/kith/kithd.yaml   the daemon's configuration
+ *     /etc/kith/token        its join token
+ *
+ * and a running daemon: under systemd or, without systemd, in the background with its log in /var/log/kithd.log.
+ * Functions that return an int return an exit status, and have reported a failure.
+ */
+#include "client/connection/connection.h"
+
+#define HOST_SETUP_CONFIG "/etc/kith/kithd.yaml"
+
+struct host_setup {
+    struct connection *conn; /* to the local daemon */
+    const char *bind;        /* the host's address; NULL: it is detected */
+    const char *name;        /* of the host; NULL: its hostname */
+    struct buf *out;         /* receives the result, for stdout */
+};
+
+bool host_setup_is_done(void);
+
+/* Creates a cluster, and prints the command for further hosts. Repeated, it only starts the daemon if that is down, and
+ * prints a new command. */
+int host_setup_create(const struct host_setup *s);
+
+/* `word` is the token of that command, or the path of a token file. */
+int host_setup_join(const struct host_setup *s, const char *word);
+
+/* The host's part of `kith setup USER@HOST`, which chooses s->bind. The tokens are in text form. `founder_token` is
+ * NULL except on the first host, where it serves for the first start only. */
+int host_setup_join_remotely(const struct host_setup *s, const char *token,
+                             const char *founder_token);
+
+/* A join token as one word for a command line, and back. False: `word` is neither that nor the path of a token file. */
+void host_setup_print_token(struct buf *out, struct bytes encoded);
+bool host_setup_read_token(struct buf *ret, const char *word);
+
+/* Appends kithd.yaml. HTTP and DNS listen on `api_addr`, and on loopback. `name` and `user` may be NULL. */
+void host_setup_print_config(struct buf *out, const char *addr, const char *api_addr,
+                             const char *name, const char *user);
+
+#endif

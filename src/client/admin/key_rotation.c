@@ -1,0 +1,279 @@
+#include "client/admin/key_rotation.h"
+
+#include "client/admin/credentials.h"
+#include "core/pki/armor.h"
+#include "core/pki/certificate.h"
+#include "core/pki/rotation.h"
+#include "daemon/store/identity.h"
+#include "lib/os/file.h"
+
+#include <string.h>
+
+#define NOTICE_FILE "rotations"
+
+static struct rotations rotations_of(const struct cluster_keys *keys)
+{
+    return (struct rotations){keys->rotations, keys->rotations_n};
+}
+
+/* Wipes and frees the text. */
+static int replace_file(const char *path, struct buf *text, mode_t mode)
+{
+    int r = file_write(path, buf_bytes(text), mode);
+
+    keys_wipe(text->data, text->len);
+    buf_deinit(text);
+    return r ? kith_failed("cannot write %s: %s", path, strerror(-r)) : KITH_DONE;
+}
+
+static const char *path_of(const struct connection *conn, const char *file, struct arena *mem)
+{
+    struct buf path = {0};
+
+    operator_dir_path(conn, &path, file);
+    const char *text = arena_str(mem, buf_bytes(&path));
+
+    buf_deinit(&path);
+    return text;
+}
+
+/* ---- a user's key ---- */
+
+struct own_key {
+    const char *path;
+    struct identity who;
+    struct certificate certificate;
+    struct grant grant;
+};
+
+/* False: there is none that can be read. */
+static bool read_own_key(struct own_key *ret, const struct connection *conn, struct arena *mem)
+{
+    struct buf text = {0};
+    struct wire_error err;
+    bool found = operator_dir_read_key(conn, &text) &&
+                 keyfile_read_identity(&ret->who, buf_bytes(&text), mem) == 0 &&
+                 certificate_decode(&ret->certificate, ret->who.certificate, mem, &err) == 0 &&
+                 grant_decode(&ret->grant, ret->certificate.grant.body, mem, &err) == 0;
+
+    ret->path = conn->options.key_file;
+    if (!ret->path)
+        ret->path = path_of(conn, OPERATOR_DIR_OPERATOR_FILE, mem);
+    keys_wipe(text.data, text.len);
+    buf_deinit(&text);
+    return found;
+}
+
+static int write_own_key(struct own_key *own, struct rotations chain)
+{
+    struct buf certificate = {0}, text = {0};
+
+    certificate_encode(&certificate, &own->certificate);
+    own->who.certificate = buf_bytes(&certificate);
+    own->who.ring_public = rotation_at(chain, chain.n).ring_public;
+    own->who.rotation = chain.n;
+    credentials_print_key(&text, &own->who, own->grant.kind);
+    buf_deinit(&certificate);
+    return replace_file(own->path, &text, 0600);
+}
+
+/* The ring key in the file identifies the chain of rotations that it has followed so far. */
+static int follow_rotations(struct own_key *own, struct rotations chain, const char *path)
+{
+    struct key32 had = rotation_at(chain, own->who.rotation).ring_public;
+
+    if (rotation_check(chain, (struct rotations){0}, &own->who.cluster, &own->grant.issuer) != 0 ||
+        (own->who.rotation && chain.n >= own->who.rotation &&
+         !keys_equal(&had, &own->who.ring_public)))
+        return kith_failed("%s is not signed by the cluster that %s is for", path, own->path);
+    if (chain.n <= own->who.rotation) {
+        kith_tell("%s already has these keys, or newer ones", own->path);
+        return KITH_DONE;
+    }
+    int status = write_own_key(own, chain);
+
+    if (status == KITH_DONE)
+        kith_tell("wrote %s", own->path);
+    return status;
+}
+
+int key_rotation_renew(struct connection *conn, const char *notice_path)
+{
+    struct buf text = {0}, encoded = {0};
+    struct wire_error err;
+    struct ring_news news;
+    struct own_key own;
+    int status = credentials_read_file(&text, notice_path, KEYFILE_MAX_BYTES);
+
+    if (status != KITH_DONE) {
+        buf_deinit(&text);
+        return status;
+    }
+    if (armor_read(&encoded, ROTATION_LABEL, buf_bytes(&text)) != 0 ||
+        ring_news_decode(&news, buf_bytes(&encoded), conn->mem, &err) != 0)
+        status = kith_failed("%s is not the file `" NOTICE_FILE "` that `kith cluster rotate` "
+                             "wrote, or it is damaged",
+                             notice_path);
+    else if (!read_own_key(&own, conn, conn->mem))
+        status = kith_failed("there is no key to renew: name yours with --key, or create one "
+                             "with `kith key new`");
+    else
+        status = follow_rotations(&own, (struct rotations){news.rotations, news.rotations_n},
+                                  notice_path);
+    keys_wipe(&own, sizeof(own));
+    buf_deinit(&text);
+    buf_deinit(&encoded);
+    return status;
+}
+
+/* ---- the cluster's keys ---- */
+
+static void add_rotation(struct cluster_keys *keys, struct arena *mem)
+{
+    struct signed_part *all = arena_array(mem, keys->rotations_n + 1, sizeof(*all));
+    struct sign_pair previous, next;
+    struct curve_pair ring;
+
+    for (uint32_t i = 0; i < keys->rotations_n; i++)
+        all[i] = keys->rotations[i];
+    keys_sign_pair(&previous, keys->rotations_n ? &keys->latest_issuer_seed : &keys->issuer_seed);
+    identity_random(&keys->latest_issuer_seed, sizeof(keys->latest_issuer_seed));
+    identity_random(&keys->latest_ring_secret, sizeof(keys->latest_ring_secret));
+    keys_sign_pair(&next, &keys->latest_issuer_seed);
+    keys_curve_pair_from_secret(&ring, &keys->latest_ring_secret);
+    all[keys->rotations_n] = rotation_sign(&(struct rotation){.cluster = keys->cluster,
+                                                              .number = keys->rotations_n + 1,
+                                                              .issuer = next.public_key,
+                                                              .ring_public = ring.public_key,
+                                                              .made_ms = clock_wall_us() / KITH_MS},
+                                           &previous, mem);
+    keys->rotations = all;
+    keys->rotations_n++;
+    keys->unconfirmed = true;
+    keys_wipe(&previous, sizeof(previous));
+    keys_wipe(&next, sizeof(next));
+    keys_wipe(&ring, sizeof(ring));
+}
+
+static int write_keys(const struct connection *conn, const struct cluster_keys *keys,
+                      struct arena *mem)
+{
+    struct buf text = {0};
+
+    credentials_print_cluster(&text, keys);
+    return replace_file(path_of(conn, OPERATOR_DIR_CLUSTER_FILE, mem), &text, 0600);
+}
+
+static int write_notice(const struct connection *conn, const struct cluster_keys *keys,
+                        struct arena *mem)
+{
+    struct buf encoded = {0}, text = {0};
+
+    ring_news_encode(&encoded, &(struct ring_news){.rotations = keys->rotations,
+                                                   .rotations_n = keys->rotations_n});
+    buf_printf(&text, "The public keys of the Kith cluster %s, for `kith key renew`.\n",
+               ulid_text(&keys->cluster).s);
+    armor_write(&text, ROTATION_LABEL, buf_bytes(&encoded));
+    buf_deinit(&encoded);
+    return replace_file(path_of(conn, NOTICE_FILE, mem), &text, 0644);
+}
+
+/* The key is also endorsed, because one that has never been used remotely is not admitted yet. */
+static int renew_own_key(const struct connection *conn, const struct cluster_keys *keys,
+                         struct arena *mem)
+{
+    uint8_t endorsement[KEYS_SIGNATURE_BYTES];
+    struct sign_pair issuer;
+    struct own_key own;
+    int status = KITH_DONE;
+
+    if (read_own_key(&own, conn, mem) && ulid_equal(&own.who.cluster, &keys->cluster)) {
+        keys_sign_pair(&issuer, &keys->latest_issuer_seed);
+        keys_sign(endorsement, TOKEN_ENDORSE_CONTEXT, own.certificate.grant.body, &issuer);
+        own.certificate.endorsement = bytes_of(endorsement, sizeof(endorsement));
+        status = write_own_key(&own, rotations_of(keys));
+    }
+    keys_wipe(&issuer, sizeof(issuer));
+    keys_wipe(&own, sizeof(own));
+    return status;
+}
+
+/* Why these keys cannot be rotated in that cluster, or NULL. */
+static const char *find_obstacle(const struct cluster_keys *keys, const struct rotation_info *peer)
+{
+    struct key32 ring = rotation_at(rotations_of(keys), peer->number).ring_public;
+
+    if (!ulid_equal(&peer->cluster, &keys->cluster))
+        return "the keys in the operator's directory are those of another cluster";
+    if (peer->number && !keys_equal(&ring, &peer->ring_public))
+        return "the cluster's keys were rotated with another copy of the operator's directory: "
+               "use that one";
+    if (!peer->may)
+        return "hosts with an earlier version of Kith would be locked out: upgrade them first";
+    if (!keys->unconfirmed && keys->rotations_n == RING_NEWS_ROTATIONS_MAX_ITEMS)
+        return "the cluster's keys have been rotated 120 times, which is the limit";
+    return NULL;
+}
+
+static int send_keys(struct connection *conn, const struct cluster_keys *keys,
+                     const struct key32 *to)
+{
+    struct buf news = {0};
+    int status = KITH_DONE;
+
+    if (!rotation_tell(&news, rotations_of(keys), /* revoked= */ (struct bytes){0},
+                       &keys->latest_ring_secret, to))
+        status = kith_failed("the host has no key to encrypt the new keys to");
+    else if (connection_request(conn, WIRE_PUT_ROTATION, &(struct put_rotation){buf_bytes(&news)},
+                                WIRE_DONE, &status))
+        status = KITH_DONE;
+    buf_deinit(&news);
+    return status;
+}
+
+static int rotate_keys(struct connection *conn, struct cluster_keys *keys,
+                       struct rotation_info peer, struct arena *mem)
+{
+    const char *obstacle = find_obstacle(keys, &peer);
+
+    if (obstacle)
+        return kith_failed("%s", obstacle);
+    if (!keys->unconfirmed)
+        add_rotation(keys, mem);
+    int status = write_keys(conn, keys, mem);
+
+    if (status == KITH_DONE)
+        status = write_notice(conn, keys, mem);
+    if (status != KITH_DONE)
+        return status;
+    status = send_keys(conn, keys, &peer.seal_to);
+    if (status != KITH_DONE) {
+        kith_tell("the new keys are in the operator's directory, but the cluster may not have "
+                  "them: run `kith cluster rotate` again. If the host then refuses your key, run "
+                  "`kith key renew %s` first",
+                  path_of(conn, NOTICE_FILE, mem));
+        return status;
+    }
+    keys->unconfirmed = false;
+    status = renew_own_key(conn, keys, mem);
+    return status == KITH_DONE ? write_keys(conn, keys, mem) : status;
+}
+
+int key_rotation_run(struct connection *conn, const char **ret_notice)
+{
+    struct cluster_keys keys;
+    struct arena mem = {0};
+    int status;
+    const struct rotation_info *peer = connection_request(
+        conn, WIRE_GET_ROTATION, &(struct get_rotation){0}, WIRE_ROTATION_INFO, &status);
+
+    if (!peer)
+        return status;
+    status = operator_dir_read_cluster(conn, &keys);
+    if (status == KITH_DONE)
+        status = rotate_keys(conn, &keys, *peer, &mem);
+    *ret_notice = path_of(conn, NOTICE_FILE, conn->mem);
+    keys_wipe(&keys, sizeof(keys));
+    arena_deinit(&mem);
+    return status;
+}

@@ -1,0 +1,186 @@
+#include "client/admin/log_feed.h"
+
+#include "formats/view/safe.h"
+#include "formats/view/view_logs.h"
+
+#include <string.h>
+
+void log_feed_deinit(struct log_feed *f)
+{
+    arena_deinit(&f->mem);
+}
+
+static const struct logs *request_from_host(struct connection *conn, struct log_feed *f,
+                                            const struct get_logs *request)
+{
+    int status;
+    struct ask a =
+        connection_try(conn, WIRE_GET_LOGS, request, connection_timeout_ms(conn, ASK_TIMEOUT_MS));
+    const struct failed *refusal = !a.result && a.kind == WIRE_FAILED ? a.answer : NULL;
+
+    if (!a.result && a.kind == WIRE_LOGS)
+        return a.answer;
+    f->bad_query = refusal && refusal->code == FAIL_CODE_BAD_REQUEST;
+    if (f->failed || f->quiet)
+        return NULL;
+    if (a.result == KITH_CLIENT_TIMEOUT) {
+        (void)kith_failed_with("timeout",
+                               BYTES_FMT " did not respond in time to a request for output",
+                               BYTES_ARG(f->host.len ? f->host : bytes_str("the host")));
+        return NULL;
+    }
+    /* This waits for a busy host, and reports the error. */
+    return connection_request(conn, WIRE_GET_LOGS, request, WIRE_LOGS, &status);
+}
+
+static const struct logs *request_page(struct connection *conn, struct log_feed *f,
+                                       struct get_logs request)
+{
+    struct ulid_text id = ulid_text(&f->instance);
+    struct wire_error err;
+
+    if (!ulid_is_zero(&f->instance)) /* a name may mean another instance by now */
+        request.instance = bytes_str(id.s);
+    arena_reset(conn->mem);
+    if (wire_check(&get_logs_struct, &request, &err)) {
+        (void)kith_failed("%s: %s", err.field, err.why);
+        f->failed = f->bad_query = true;
+        return NULL;
+    }
+    const struct logs *answer = request_from_host(conn, f, &request);
+
+    if (answer && !answer->page && (f->query.grep.len || f->query.until_ms || f->query.stream)) {
+        if (!f->failed)
+            (void)kith_failed(BYTES_FMT
+                              " runs a release that cannot filter the output of %s: upgrade it",
+                              BYTES_ARG(f->host.len ? f->host : bytes_str("its host")),
+                              ulid_text(&answer->instance).s);
+        answer = NULL;
+    }
+    f->failed = !answer;
+    if (answer) {
+        f->instance = answer->instance;
+        f->untimed = !answer->page;
+    }
+    return answer;
+}
+
+/* An earlier release responds with bytes, and skips a gap silently. */
+static struct log_page page_of_bytes(const struct log_feed *f, const struct logs *answer,
+                                     struct arena *mem)
+{
+    struct buf records = {0};
+    struct log_record r = {.offset = answer->offset};
+
+    if (f->query.exact && answer->offset > f->next) {
+        struct log_record gap = {.offset = f->next,
+                                 .stream = LOG_STREAM_KITH,
+                                 .gap = LOG_GAP_EXPIRED,
+                                 .gap_bytes = answer->offset - f->next};
+
+        buf_append(&records, &gap, sizeof(gap));
+    }
+    for (size_t at = 0; at < answer->data.len; at += r.text.len, r.offset += r.text.len) {
+        const uint8_t *line = answer->data.data + at,
+                      *end = memchr(line, '\n', answer->data.len - at);
+
+        r.text = bytes_of(line, end ? (size_t)(end - line) + 1 : answer->data.len - at);
+        buf_append(&records, &r, sizeof(r));
+    }
+    struct log_page page = {.records_n = (uint32_t)(records.len / sizeof(r)),
+                            .more = answer->data.len == LOGS_DATA_MAX,
+                            .end = UINT64_MAX};
+    void *copy = arena_alloc(mem, records.len + 1);
+
+    page.records = records.len ? memcpy(copy, records.data, records.len) : NULL;
+    buf_deinit(&records);
+    return page;
+}
+
+void log_feed_rewind(struct connection *conn, struct log_feed *f, uint64_t lines)
+{
+    struct log_query query = f->query;
+    struct get_logs request = f->request;
+
+    request.query = &query;
+    request.tail_bytes = LOGS_DATA_MAX; /* for an earlier release, which reads forwards */
+    query.exact = false;
+    for (bool more = true; more;) {
+        query.last = lines < LOG_PAGE_RECORDS_MAX_ITEMS ? (uint32_t)lines + !lines
+                                                        : LOG_PAGE_RECORDS_MAX_ITEMS;
+        const struct logs *answer = request_page(conn, f, request);
+
+        if (!answer)
+            return;
+        struct log_page page = answer->page ? *answer->page : page_of_bytes(f, answer, conn->mem);
+
+        f->next = answer->next;
+        for (uint32_t i = page.records_n; i-- > 0 && lines > 0; lines -= !page.records[i].gap)
+            f->next = page.records[i].offset;
+        if (lines > 0)
+            f->next = answer->offset;
+        request.offset = answer->offset;
+        more = lines > 0 && answer->page && page.more;
+        if (lines > 0 && !answer->page && answer->offset > 0 && !request.since_ms)
+            kith_tell(
+                "warning: the host of %s runs a release that counts only the lines of the last 256 KiB",
+                ulid_text(&f->instance).s);
+    }
+    f->query.exact = true;
+}
+
+bool log_feed_fetch(struct connection *conn, struct log_feed *f)
+{
+    struct get_logs request = f->request;
+
+    request.query = &f->query;
+    request.offset = f->next;
+    if (f->query.exact && !f->next && !request.since_ms)
+        request.since_ms = 1; /* how an earlier release is asked for offset 0 */
+    const struct logs *answer = request_page(conn, f, request);
+
+    arena_reset(&f->mem);
+    f->count = f->at = 0;
+    f->more = false;
+    if (!answer)
+        return false;
+    struct log_page page = answer->page ? *answer->page : page_of_bytes(f, answer, conn->mem);
+    struct log_record *records = arena_array(&f->mem, page.records_n, sizeof(*records));
+
+    for (; f->count < page.records_n; f->count++) {
+        records[f->count] = page.records[f->count];
+        records[f->count].text = arena_bytes(&f->mem, records[f->count].text);
+    }
+    f->records = records;
+    f->end = f->end ? f->end : page.end;
+    f->more = page.more;
+    f->next = answer->next;
+    f->query.exact = true;
+    return true;
+}
+
+void log_feed_report_last(struct connection *conn, const struct ulid *instance, struct bytes label,
+                          uint32_t lines)
+{
+    struct log_feed feed = {.instance = *instance, .quiet = true};
+    struct arena callers = *conn->mem;
+    struct buf report = {0};
+
+    *conn->mem = (struct arena){0};
+    log_feed_rewind(conn, &feed, lines);
+    if (!feed.failed)
+        (void)log_feed_fetch(conn, &feed);
+    for (uint32_t i = 0; i < feed.count && lines > 0; i++) {
+        if (feed.records[i].gap)
+            continue;
+        buf_printf(&report, BYTES_FMT " | ", BYTES_ARG(label));
+        safe_lines(&report, view_log_line(&feed.records[i]));
+        buf_byte(&report, '\n');
+        lines--;
+    }
+    kith_tell_report(&report);
+    buf_deinit(&report);
+    log_feed_deinit(&feed);
+    arena_deinit(conn->mem);
+    *conn->mem = callers;
+}

@@ -1,0 +1,41 @@
+#ifndef KITH_ADMIN_LOG_FEED_H
+#define KITH_ADMIN_LOG_FEED_H
+/*
+ * Fetches the output of one instance page by page, as records. It also converts the responses of earlier releases.
+ * Errors go to stderr.
+ */
+#include "client/connection/connection.h"
+
+struct log_feed {
+    /* The caller sets these. Either `instance` or `request` names the instance. */
+    struct get_logs request; /* `query` and `offset` are ignored */
+    struct log_query query;
+    struct bytes host;    /* its name, for messages; may be empty */
+    struct ulid instance; /* the first response sets it */
+    bool quiet;           /* failed requests are not reported; otherwise the first of a series is */
+
+    const struct log_record *records; /* the current page */
+    uint32_t count, at;               /* `at` is for the caller */
+    uint64_t next;                    /* the offset after the page */
+    uint64_t end;                     /* of the output, at the first response */
+    bool more;                        /* further output can be fetched now */
+    bool failed;                      /* the latest request has failed */
+    bool bad_query;                   /* it has failed because the query is invalid */
+    bool untimed; /* its host runs an earlier release, which reports no times or streams */
+    struct arena mem;
+};
+
+void log_feed_deinit(struct log_feed *f);
+
+/* Before the first page: start so many selected lines before the end. It resets conn->mem. */
+void log_feed_rewind(struct connection *conn, struct log_feed *f, uint64_t lines);
+
+/* Replaces the page. False: it is empty, because the request has failed. It resets conn->mem. */
+bool log_feed_fetch(struct connection *conn, struct log_feed *f);
+
+/* Prints the last lines of an instance on stderr, each after `label`, to explain a failure. It prints nothing if they
+ * cannot be read. It leaves conn->mem as it is. */
+void log_feed_report_last(struct connection *conn, const struct ulid *instance, struct bytes label,
+                          uint32_t lines);
+
+#endif

@@ -1,0 +1,35 @@
+#ifndef KITH_ADMIN_LOG_PRINTER_H
+#define KITH_ADMIN_LOG_PRINTER_H
+/*
+ * Prints the output of several instances, merged by time. It holds one page of each instance, and about 32 MiB in all.
+ * With more than one instance each line has a label. Warnings and errors go to stderr.
+ */
+#include "client/connection/connection.h"
+
+struct log_options {
+    const char *const *words; /* as in client/admin/log_sources.h */
+    uint32_t words_n;
+    bool all;               /* include former instances, as a period or a pattern also does */
+    int64_t since_ms;       /* 0: no limit */
+    struct log_query query; /* only grep, stream and until_ms */
+    bool has_lines;         /* start `lines` before the end of each instance's output */
+    uint64_t lines;
+    bool has_tail; /* else `tail_bytes` before it */
+    uint32_t tail_bytes;
+    bool follows, as_json, stamped;
+};
+
+struct log_output {
+    struct buf *buf; /* for stdout */
+    int (*flush)(
+        void *
+            user); /* writes and empties it; an exit status other than KITH_DONE ends the printing */
+    void *user;
+};
+
+/* Returns an exit status. A search that could not cover all instances fails, so that a script can tell "no match" from
+ * "not searched". It resets conn->mem. */
+int log_printer_run(struct connection *conn, const struct log_options *options,
+                    struct log_output output);
+
+#endif

@@ -1,0 +1,199 @@
+#include "client/admin/shutdown.h"
+
+#include "client/diagnose/tcp_probe.h"
+
+#include <string.h>
+
+#define QUERY_TIMEOUT_MS 2000
+#define NAMES_SHOWN      8
+
+/* ---- waiting ---- */
+
+static bool has_exited(const struct ask *a)
+{
+    return a->result == KITH_CLIENT_UNREACHABLE;
+}
+
+static bool may_have_process(const struct instance_info *i)
+{
+    return i->state == INSTANCE_STATE_STARTING || i->state == INSTANCE_STATE_RUNNING ||
+           i->state == INSTANCE_STATE_UNHEALTHY || i->state == INSTANCE_STATE_STOPPING;
+}
+
+static bool on_live_host(const struct instance_info *i)
+{
+    return i->node_state != MEMBER_STATE_DEAD && i->node_state != MEMBER_STATE_LEFT;
+}
+
+/* "3 instances left: api, redis"; each service is named once. */
+static size_t describe_remaining(struct buf *out, const struct instances *all)
+{
+    struct buf names = {0};
+    size_t n = 0, shown = 0;
+    struct bytes last = {0};
+
+    for (uint32_t i = 0; i < all->instances_n; i++) {
+        const struct instance_info *item = &all->instances[i];
+
+        if (!may_have_process(item) || !on_live_host(item))
+            continue;
+        n++;
+        if (bytes_equal(last, item->service))
+            continue;
+        last = item->service;
+        if (shown++ < NAMES_SHOWN)
+            buf_printf(&names, "%s" BYTES_FMT, shown > 1 ? ", " : "", BYTES_ARG(last));
+    }
+    if (n)
+        buf_printf(out, "%zu instance%s left: %s%s", n, n == 1 ? "" : "s", buf_cstr(&names),
+                   shown > NAMES_SHOWN ? ", ..." : "");
+    else
+        buf_str(out, "every service is stopped");
+    buf_deinit(&names);
+    return n;
+}
+
+int shutdown_await_services(struct connection *conn, kith_time deadline_us)
+{
+    struct buf line = {0}, last = {0};
+    int status = KITH_DONE;
+
+    for (;;) {
+        struct ask a =
+            connection_try(conn, WIRE_GET_INSTANCES, &(struct get_instances){0}, QUERY_TIMEOUT_MS);
+
+        if (has_exited(&a))
+            break;
+        buf_reset(&line);
+        if (a.result == KITH_CLIENT_OK && a.kind == WIRE_INSTANCES &&
+            describe_remaining(&line, a.answer) == 0) {
+            kith_tell("%s", buf_cstr(&line));
+            break;
+        }
+        if (line.len && !bytes_equal(buf_bytes(&line), buf_bytes(&last))) {
+            kith_tell("%s", buf_cstr(&line));
+            buf_reset(&last);
+            buf_append(&last, line.data, line.len);
+        }
+        if (clock_now_us() >= deadline_us) {
+            status = kith_failed(
+                "not everything stopped in time: %s; check `kith instances`, or keep waiting "
+                "with `kith stop --all`",
+                line.len ? buf_cstr(&line) : "the host does not respond");
+            break;
+        }
+        arena_reset(conn->mem);
+        ask_pause();
+    }
+    buf_deinit(&line);
+    buf_deinit(&last);
+    return status;
+}
+
+int shutdown_await_daemon(struct connection *conn, kith_time deadline_us)
+{
+    for (;;) {
+        struct ask a = connection_try(conn, WIRE_GET_INFO, &(struct get_info){0}, QUERY_TIMEOUT_MS);
+
+        if (has_exited(&a))
+            return KITH_DONE;
+        if (clock_now_us() >= deadline_us)
+            return kith_failed(
+                "the daemon did not exit in time; check `kith instances`, or wait longer with "
+                "--timeout");
+        arena_reset(conn->mem);
+        ask_pause();
+    }
+}
+
+int shutdown_list_daemons(struct shutdown_daemons *ret, struct connection *conn)
+{
+    int status;
+    const struct member_list *all = connection_request(
+        conn, WIRE_GET_MEMBERS, &(struct get_members){0}, WIRE_MEMBER_LIST, &status);
+
+    if (!all)
+        return status;
+    ret->addresses = arena_array(&ret->mem, all->members_n, sizeof(*ret->addresses));
+    for (uint32_t i = 0; i < all->members_n; i++) {
+        const struct member_info *m = &all->members[i];
+
+        if (m->state == MEMBER_STATE_ALIVE || m->state == MEMBER_STATE_SUSPECT)
+            ret->addresses[ret->count++] = arena_bytes(&ret->mem, m->addr);
+    }
+    return KITH_DONE;
+}
+
+static size_t count_listening(const struct shutdown_daemons *daemons)
+{
+    size_t n = 0;
+
+    for (uint32_t i = 0; i < daemons->count; i++)
+        n += tcp_probe_accepts(daemons->addresses[i]);
+    return n;
+}
+
+int shutdown_await_daemons(struct connection *conn, const struct shutdown_daemons *daemons,
+                           kith_time deadline_us)
+{
+    int status = shutdown_await_daemon(conn, deadline_us);
+    size_t n = 0;
+
+    while (status == KITH_DONE && (n = count_listening(daemons)) > 0) {
+        if (clock_now_us() >= deadline_us)
+            return kith_failed("%zu daemons did not exit in time; check their hosts", n);
+        ask_pause();
+    }
+    if (status == KITH_DONE)
+        kith_tell("every daemon has exited");
+    return status;
+}
+
+/* ---- data ---- */
+
+static uint32_t warn_of_volumes(struct connection *conn, const char *host)
+{
+    const struct volume_list *all = connection_query(
+        conn, WIRE_GET_VOLUMES, &(struct get_volumes){0}, WIRE_VOLUME_LIST, QUERY_TIMEOUT_MS);
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; all && i < all->volumes_n; i++) {
+        const struct volume_info *v = &all->volumes[i];
+
+        if (v->state == VOLUME_STATE_REMOVING ||
+            (!bytes_equal_str(v->host, host) && strcmp(ulid_text(&v->home).s, host) != 0))
+            continue;
+        count++;
+        kith_tell("the volume " BYTES_FMT
+                  " is on that host, and services that mount it wait; `kith volume move " BYTES_FMT
+                  " --empty` continues without its data",
+                  BYTES_ARG(v->name), BYTES_ARG(v->name));
+    }
+    return count;
+}
+
+uint32_t shutdown_warn_of_data(struct connection *conn, const char *host)
+{
+    uint32_t waiting = warn_of_volumes(conn, host);
+    const struct data_list *all = connection_query(conn, WIRE_GET_DATA, &(struct get_data){0},
+                                                   WIRE_DATA_LIST, QUERY_TIMEOUT_MS);
+
+    if (!all)
+        return 0; /* a daemon of an earlier release */
+    for (uint32_t i = 0; i < all->data_n; i++) {
+        const struct data_info *d = &all->data[i];
+        struct ulid id;
+
+        if (!d->current || (!bytes_equal_str(d->node_name, host) &&
+                            (ulid_parse(&id, bytes_str(host)) != 0 || !ulid_equal(&id, &d->node))))
+            continue;
+        waiting++;
+        kith_tell(
+            "the data of " BYTES_FMT "/" BYTES_FMT " are on " BYTES_FMT
+            ", and the slot waits for that host; to start it without them, run `kith move " BYTES_FMT
+            "/" BYTES_FMT " --empty`",
+            BYTES_ARG(d->service), BYTES_ARG(d->slot), BYTES_ARG(d->node_name),
+            BYTES_ARG(d->service), BYTES_ARG(d->slot));
+    }
+    return waiting;
+}

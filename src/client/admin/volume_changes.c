@@ -1,0 +1,233 @@
+#include "client/admin/volume_changes.h"
+
+#include "client/connection/wait.h"
+
+#include <limits.h>
+#include <unistd.h>
+
+#define CHANGE_TIMEOUT_MS 12000            /* longer than the host waits for a majority */
+#define FINISH_TIMEOUT_MS (11 * 60 * 1000) /* longer than the host waits for a snapshot */
+#define POLL_US           100000
+
+static int request_change(struct connection *conn, struct change_volume request)
+{
+    int status = KITH_DONE;
+
+    request.id = ask_fresh_id();
+    const struct done *done = connection_request_long(conn, WIRE_CHANGE_VOLUME, &request, WIRE_DONE,
+                                                      CHANGE_TIMEOUT_MS, &status);
+
+    if (done)
+        kith_tell(BYTES_FMT, BYTES_ARG(done->text));
+    return status;
+}
+
+const struct volume_info *volume_find(struct connection *conn, struct bytes name, int *ret_status)
+{
+    const struct volume_list *list = connection_request(
+        conn, WIRE_GET_VOLUMES, &(struct get_volumes){.name = name}, WIRE_VOLUME_LIST, ret_status);
+
+    return list && list->volumes_n ? list->volumes : NULL;
+}
+
+static bool host_is_up(const struct volume_info *v)
+{
+    return v->host_state == MEMBER_STATE_ALIVE || v->host_state == MEMBER_STATE_SUSPECT;
+}
+
+static const char *activity(const struct volume_info *v)
+{
+    return v->syncing ? "being synced" : volume_state_name(v->state);
+}
+
+/* Until the volume is ready, or has a note about a failure. It leaves conn->mem as it is. */
+static int await_ready(struct connection *conn, struct bytes name, struct buf *ret_note)
+{
+    kith_time until_us = clock_now_us() + connection_timeout_ms(conn, INT_MAX) * KITH_MS;
+    enum volume_state reported = VOLUME_STATE_CREATING;
+    struct arena callers = *conn->mem;
+    int status = KITH_DONE;
+
+    for (*conn->mem = (struct arena){0}; status == KITH_DONE;
+         arena_reset(conn->mem), usleep(POLL_US)) {
+        const struct volume_info *v = volume_find(conn, name, &status);
+
+        if (!v) {
+            status =
+                status ? status : kith_failed(BYTES_FMT " was removed meanwhile", BYTES_ARG(name));
+        } else if ((v->state == VOLUME_STATE_READY && !v->syncing) ||
+                   (v->state == VOLUME_STATE_CREATING && v->note.len)) {
+            buf_append(ret_note, v->note.data, v->note.len);
+            break;
+        } else if (!host_is_up(v)) {
+            status = kith_failed(BYTES_FMT " is %s on " BYTES_FMT
+                                           ", which is down; it continues when that host is back",
+                                 BYTES_ARG(name), activity(v), BYTES_ARG(v->host));
+        } else if (clock_now_us() >= until_us) {
+            status = kith_failed_with("wait_timeout",
+                                      BYTES_FMT
+                                      " is still %s; that continues, and `kith volumes` shows it",
+                                      BYTES_ARG(name), activity(v));
+        } else if (v->state != reported && !v->syncing) {
+            reported = v->state;
+            kith_tell(BYTES_FMT ": %s", BYTES_ARG(name), volume_state_name(reported));
+        }
+    }
+    arena_deinit(conn->mem);
+    *conn->mem = callers;
+    return status;
+}
+
+int volume_create(struct connection *conn, struct change_volume request)
+{
+    struct buf note = {0};
+    int status = request_change(conn, request);
+
+    if (status == KITH_DONE)
+        status = await_ready(conn, request.name, &note);
+    if (note.len) {
+        status = kith_failed("cannot create " BYTES_FMT ": %s", BYTES_ARG(request.name),
+                             buf_cstr(&note));
+        (void)request_change(
+            conn, (struct change_volume){.action = VOLUME_ACTION_REMOVE, .name = request.name});
+    }
+    buf_deinit(&note);
+    return status;
+}
+
+int volume_remove(struct connection *conn, struct bytes name)
+{
+    return request_change(conn,
+                          (struct change_volume){.action = VOLUME_ACTION_REMOVE, .name = name});
+}
+
+int volume_sync(struct connection *conn, struct bytes name, struct bytes blob)
+{
+    struct buf note = {0};
+    int status = request_change(
+        conn, (struct change_volume){.action = VOLUME_ACTION_SYNC, .name = name, .seed = blob});
+
+    if (status == KITH_DONE)
+        status = await_ready(conn, name, &note);
+    if (note.len)
+        status = kith_failed(BYTES_FMT ": %s", BYTES_ARG(name), buf_cstr(&note));
+    buf_deinit(&note);
+    return status;
+}
+
+int volume_move(struct connection *conn, struct change_volume request)
+{
+    struct buf note = {0};
+    int status = request_change(conn, request);
+    const struct volume_info *now =
+        status == KITH_DONE ? volume_find(conn, request.name, &status) : NULL;
+    bool stays = now && request.action == VOLUME_ACTION_MOVE &&
+                 now->state != VOLUME_STATE_STARTING && bytes_equal(now->host, request.host);
+
+    if (status == KITH_DONE && !stays)
+        status = await_ready(conn, request.name, &note);
+    if (note.len)
+        status = kith_failed(BYTES_FMT ": %s", BYTES_ARG(request.name), buf_cstr(&note));
+    buf_deinit(&note);
+    return status;
+}
+
+static int change_by_force(struct connection *conn, struct change_volume request)
+{
+    int status = KITH_DONE;
+
+    request.id = ask_fresh_id();
+    struct ask a = connection_try(conn, WIRE_CHANGE_VOLUME, &request,
+                                  connection_timeout_ms(conn, CHANGE_TIMEOUT_MS));
+
+    if (a.result == KITH_CLIENT_OK && a.kind == WIRE_DONE) {
+        kith_tell(BYTES_FMT, BYTES_ARG(((const struct done *)a.answer)->text));
+        return KITH_DONE;
+    }
+    if (a.result == KITH_CLIENT_OK && a.kind == WIRE_FAILED &&
+        ((const struct failed *)a.answer)->code == FAIL_CODE_NO_MAJORITY) {
+        const struct done *done = connection_request(
+            conn, WIRE_RESET_VOTERS, &(struct reset_voters){.force = true}, WIRE_DONE, &status);
+
+        if (!done)
+            return status;
+        kith_tell(BYTES_FMT, BYTES_ARG(done->text));
+    }
+    return request_change(conn, request);
+}
+
+/* With automatic failover the standby first waits for the lease of the previous host to expire. */
+static int await_promotion(struct connection *conn, struct bytes name, struct ulid previous)
+{
+    kith_time until_us =
+        clock_now_us() + connection_timeout_ms(conn, WAIT_MOVE_TIMEOUT_MS) * KITH_MS;
+    int status = KITH_DONE;
+
+    for (;; ask_pause()) {
+        arena_reset(conn->mem);
+        const struct volume_info *v = volume_find(conn, name, &status);
+
+        if (!v)
+            return status ? status
+                          : kith_failed(BYTES_FMT " was removed meanwhile", BYTES_ARG(name));
+        if (!ulid_equal(&v->home, &previous)) {
+            kith_tell(BYTES_FMT " is on " BYTES_FMT "%s" BYTES_FMT, BYTES_ARG(name),
+                      BYTES_ARG(v->host), v->note.len ? ": " : "", BYTES_ARG(v->note));
+            return KITH_DONE;
+        }
+        if (host_is_up(v))
+            return kith_failed(BYTES_FMT " is up again and keeps " BYTES_FMT
+                                         ": no copy was promoted",
+                               BYTES_ARG(v->host), BYTES_ARG(name));
+        if (clock_now_us() >= until_us)
+            return kith_failed_with(
+                "wait_timeout",
+                "no standby has taken " BYTES_FMT
+                " over yet; the request stands, and `kith volumes` shows its result",
+                BYTES_ARG(name));
+    }
+}
+
+int volume_promote(struct connection *conn, struct change_volume request, bool force)
+{
+    int status;
+    const struct volume_info *before = volume_find(conn, request.name, &status);
+    struct ulid previous = before ? before->home : (struct ulid){0};
+
+    if (status == KITH_DONE)
+        status = force ? change_by_force(conn, request) : request_change(conn, request);
+    return status == KITH_DONE ? await_promotion(conn, request.name, previous) : status;
+}
+
+int volume_await_services(struct connection *conn, struct bytes name)
+{
+    int status = KITH_DONE;
+    const struct volume_info *v = volume_find(conn, name, &status);
+
+    if (!v)
+        return status;
+    struct arena callers = *conn->mem; /* waiting resets conn->mem */
+
+    *conn->mem = (struct arena){0};
+    status = wait_for_services(conn, &(struct wait){.names = v->services, .names_n = v->services_n},
+                               clock_now_us() +
+                                   connection_timeout_ms(conn, WAIT_MOVE_TIMEOUT_MS) * KITH_MS);
+    arena_deinit(conn->mem);
+    *conn->mem = callers;
+    return status;
+}
+
+int volume_snapshot_change(struct connection *conn, struct change_volume_snapshot request,
+                           const struct volume_snapshot_list **ret)
+{
+    bool removes = request.action == SNAPSHOT_ACTION_REMOVE;
+    int status = KITH_DONE;
+
+    request.id = ask_fresh_id();
+    const void *answer = connection_request_long(conn, WIRE_CHANGE_VOLUME_SNAPSHOT, &request,
+                                                 removes ? WIRE_DONE : WIRE_VOLUME_SNAPSHOT_LIST,
+                                                 FINISH_TIMEOUT_MS, &status);
+
+    *ret = removes ? NULL : answer;
+    return status;
+}

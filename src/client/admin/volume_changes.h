@@ -1,0 +1,33 @@
+#ifndef KITH_ADMIN_VOLUME_CHANGES_H
+#define KITH_ADMIN_VOLUME_CHANGES_H
+/*
+ * Changes named volumes, and waits for the result. The functions return an exit status, and print progress and errors
+ * on stderr. They set the `id` of a request. Copying data has no time limit, except for the timeout of the connection.
+ */
+#include "client/connection/connection.h"
+#include "core/wire/gen/snapshot.h"
+#include "core/wire/gen/volume.h"
+
+/* NULL with KITH_DONE: there is no such volume. */
+const struct volume_info *volume_find(struct connection *conn, struct bytes name, int *ret_status);
+
+/* A volume that cannot be filled is removed again, so that no service waits for it and the request can be repeated. */
+int volume_create(struct connection *conn, struct change_volume request);
+/* It does not wait. */
+int volume_remove(struct connection *conn, struct bytes name);
+/* Copies the files of an uploaded blob into a volume. */
+int volume_sync(struct connection *conn, struct bytes name, struct bytes blob);
+/* For VOLUME_ACTION_MOVE and VOLUME_ACTION_REPLACE. */
+int volume_move(struct connection *conn, struct change_volume request);
+/* For VOLUME_ACTION_PROMOTE. With `force` it resets the voters if only the lack of a majority prevents the promotion.
+ * It resets conn->mem. */
+int volume_promote(struct connection *conn, struct change_volume request, bool force);
+
+/* Waits for the services that mount a volume. After a move or promotion, the volume is ready before they are. */
+int volume_await_services(struct connection *conn, struct bytes name);
+
+/* *ret has the new snapshot, and is NULL after a removal. */
+int volume_snapshot_change(struct connection *conn, struct change_volume_snapshot request,
+                           const struct volume_snapshot_list **ret);
+
+#endif

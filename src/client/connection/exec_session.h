@@ -1,0 +1,31 @@
+#ifndef KITH_CONNECTION_EXEC_SESSION_H
+#define KITH_CONNECTION_EXEC_SESSION_H
+/*
+ * Runs a program where an instance runs, or connects to one of its ports, and relays input and output through the
+ * daemon (core/control/requests/exec.c).
+ *
+ * `instance` is an id, SERVICE or SERVICE/SLOT. Requests are repeated for 20 s if the host does not respond, and
+ * offsets keep input and output from being duplicated. Functions return the program's exit status, or 128 plus the
+ * signal that ended it or interrupted this process. They return KITH_FAILED or KITH_USAGE after reporting an error.
+ * They reset conn->mem.
+ */
+#include "client/connection/connection.h"
+
+/* With this process's standard input and output. A terminal is in raw mode meanwhile. It handles SIGINT and SIGTERM. */
+int exec_interactive(struct connection *conn, const char *instance, const char *const *words,
+                     size_t words_n);
+
+/* With these descriptors, and without a terminal. `argv` ends with NULL. If `in_fd` is -1, there is no input. */
+int exec_piped(struct connection *conn, const char *instance, const char *const argv[], int in_fd,
+               int out_fd);
+
+/* Returns KITH_DONE to continue waiting for the container, or the status for exec_attach() to return. */
+typedef int exec_waiting(void *arg);
+
+/* Attaches standard input and output, or the terminal, to a container that waits for them, until it exits. */
+int exec_attach(struct connection *conn, const char *instance, exec_waiting *waiting, void *arg);
+
+/* Connects standard input and output to a TCP port of the instance. It handles SIGINT and SIGTERM. */
+int exec_connect(struct connection *conn, const char *instance, uint16_t port);
+
+#endif

@@ -1,0 +1,62 @@
+#include "client/connection/older_daemon.h"
+
+#include "client/connection/operator_dir.h"
+#include "core/control/commands/validate.h"
+#include "core/pki/keys.h"
+
+static const struct older_daemon releases[] = {{"0.1", 1}, {"0.2", 3}};
+
+static bool has_token(const struct connection *conn)
+{
+    struct buf token = {0};
+    bool has = operator_dir_read_token(conn, &token);
+
+    keys_wipe(token.data, token.len);
+    buf_deinit(&token);
+    return has;
+}
+
+const struct older_daemon *older_daemon_find(struct connection *conn, int timeout_ms)
+{
+    /* 0.1 answers nothing that comes with a token, and a later daemon may refuse the request and log that. */
+    if (has_token(conn))
+        return NULL;
+    const struct info *info =
+        connection_query(conn, WIRE_GET_INFO, &(struct get_info){0}, WIRE_INFO, timeout_ms);
+
+    for (size_t i = 0; info && i < sizeof(releases) / sizeof(*releases); i++) {
+        if (bytes_starts(info->version,
+                         bytes_str(arena_printf(conn->mem, "%s.", releases[i].version))))
+            return &releases[i];
+    }
+    return NULL;
+}
+
+static const char *ignored_at(uint32_t feature, enum wire_kind kind, const void *request,
+                              struct arena *mem)
+{
+    const struct apply *apply = kind == WIRE_APPLY ? request : NULL;
+    const struct change *change = kind == WIRE_CHANGE ? request : NULL;
+    struct buf what = {0};
+    bool unknown = false;
+
+    if (change && change->kind == COMMAND_KIND_RM && (change->force || change->purge) &&
+        feature == releases[0].feature)
+        return "do not support --force and --purge";
+    for (uint32_t i = 0; apply && !unknown && i < apply->specs_n; i++)
+        unknown = validate_unknown_at(&apply->specs[i], feature, &what);
+    const char *ret = unknown ? arena_str(mem, buf_bytes(&what)) : NULL;
+
+    buf_deinit(&what);
+    return ret;
+}
+
+const char *older_daemon_ignores(struct connection *conn, enum wire_kind kind, const void *request,
+                                 int timeout_ms)
+{
+    const struct older_daemon *older = ignored_at(releases[0].feature, kind, request, conn->mem)
+                                           ? older_daemon_find(conn, timeout_ms)
+                                           : NULL;
+
+    return older ? ignored_at(older->feature, kind, request, conn->mem) : NULL;
+}

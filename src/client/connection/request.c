@@ -1,0 +1,192 @@
+/* The requests of client/connection/connection.h. */
+#include "client/connection/connection.h"
+#include "client/connection/older_daemon.h"
+#include "core/wire/frame.h"
+#include "daemon/store/identity.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#define PAUSE_MS   300
+#define VERSION_MS 300 /* for the version of a daemon that did not respond */
+
+void ask_pause(void)
+{
+    nanosleep(&(struct timespec){.tv_nsec = PAUSE_MS * 1000000L}, NULL);
+}
+
+struct ulid ask_fresh_id(void)
+{
+    return identity_fresh_id(clock_wall_us() / KITH_MS);
+}
+
+struct traceparent ask_trace(void)
+{
+    const char *value = getenv(TRACEPARENT_VARIABLE);
+
+    return traceparent_read(bytes_str(value ? value : ""));
+}
+
+int connection_timeout_ms(const struct connection *conn, int default_ms)
+{
+    return conn->options.has_timeout ? conn->options.timeout_ms : default_ms;
+}
+
+static struct ask unanswered(struct connection *conn, enum kith_client_result r)
+{
+    conn->is_broken = r == KITH_CLIENT_UNREACHABLE && connection_is_indirect(conn);
+    return (struct ask){.result = r};
+}
+
+static struct ask decode(struct connection *conn, const struct kith_answer *answer)
+{
+    const struct wire_kind_info *info = frame_kind(answer->kind);
+    struct bytes payload = arena_bytes(conn->mem, bytes_of(answer->payload, answer->payload_len));
+    struct wire_error err;
+
+    if (!info)
+        return (struct ask){.result = KITH_CLIENT_GARBLED};
+    void *decoded = arena_alloc(conn->mem, info->type->size);
+
+    if (wire_decode(decoded, info->type, payload, conn->mem, &err))
+        return (struct ask){.result = KITH_CLIENT_GARBLED};
+    return (struct ask){.kind = info->kind, .answer = decoded};
+}
+
+struct ask connection_try(struct connection *conn, enum wire_kind kind, const void *request,
+                          int timeout_ms)
+{
+    struct buf payload = {0};
+    struct kith_answer answer;
+    enum kith_client_result r = connection_open(conn, timeout_ms);
+
+    if (r)
+        return unanswered(conn, r);
+    wire_encode(&payload, frame_kind(kind)->type, request);
+    r = kith_client_request(conn->client, (uint16_t)kind, payload.data, payload.len, timeout_ms,
+                            &answer);
+    buf_deinit(&payload);
+    if (r)
+        return unanswered(conn, r);
+    return decode(conn, &answer);
+}
+
+const void *connection_query(struct connection *conn, enum wire_kind kind, const void *request,
+                             enum wire_kind expected, int timeout_ms)
+{
+    struct ask a = connection_try(conn, kind, request, timeout_ms);
+
+    return a.result == KITH_CLIENT_OK && a.kind == expected ? a.answer : NULL;
+}
+
+void connection_send(struct connection *conn, enum wire_kind kind, const void *message)
+{
+    struct buf payload = {0};
+
+    wire_encode(&payload, frame_kind(kind)->type, message);
+    if (conn->client) /* a failure shows in the responses, or in their absence */
+        (void)kith_client_send(conn->client, (uint16_t)kind, payload.data, payload.len);
+    buf_deinit(&payload);
+}
+
+struct ask connection_receive(struct connection *conn, kith_time until_us)
+{
+    struct kith_answer answer;
+    kith_time left_us = until_us - clock_now_us();
+    int timeout_ms = left_us > 0 ? (int)((left_us + KITH_MS - 1) / KITH_MS) : 0;
+    enum kith_client_result r = kith_client_next(conn->client, timeout_ms, &answer);
+
+    if (r)
+        return unanswered(conn, r);
+    return decode(conn, &answer);
+}
+
+bool ask_is_busy(const struct ask *a)
+{
+    const struct failed *f = a->answer;
+
+    return a->result == KITH_CLIENT_OK && a->kind == WIRE_FAILED &&
+           (f->code == FAIL_CODE_NOT_READY || f->code == FAIL_CODE_BUSY);
+}
+
+static int report_failure(struct connection *conn, const struct ask *a)
+{
+    const struct failed *f = a->answer;
+    const char *why = arena_str(conn->mem, bytes_str(kith_client_why(conn->client)));
+    const struct older_daemon *older =
+        a->result == KITH_CLIENT_TIMEOUT ? older_daemon_find(conn, VERSION_MS) : NULL;
+
+    if (older)
+        return kith_failed_with(
+            "timeout",
+            "the host did not respond. It runs Kith %s, which may not support this request: "
+            "upgrade it, or use another host",
+            older->version);
+    if (a->result == KITH_CLIENT_GARBLED && !*why)
+        return kith_failed(
+            "cannot parse the host's response: check that kith and kithd have the same version");
+    if (a->result)
+        return kith_failed_with(a->result == KITH_CLIENT_TIMEOUT ? "timeout" : "unreachable", "%s",
+                                why);
+    if (a->kind == WIRE_FAILED) {
+        const char *code = fail_code_name(f->code);
+
+        if (f->code == FAIL_CODE_NOT_FOUND && conn->report_not_found)
+            return conn->report_not_found(conn->user, f);
+        return kith_failed_with(code ? code : "failed", BYTES_FMT, BYTES_ARG(f->text));
+    }
+    return kith_failed("unexpected response '%s' from the host: check that kith and kithd have "
+                       "the same version",
+                       frame_kind_name(a->kind));
+}
+
+const void *connection_request(struct connection *conn, enum wire_kind kind, const void *request,
+                               enum wire_kind expected, int *ret_status)
+{
+    return connection_request_long(conn, kind, request, expected, ASK_TIMEOUT_MS, ret_status);
+}
+
+const void *connection_request_long(struct connection *conn, enum wire_kind kind,
+                                    const void *request, enum wire_kind expected, int response_ms,
+                                    int *ret_status)
+{
+    int timeout_ms = connection_timeout_ms(conn, response_ms);
+    kith_time deadline_us = clock_now_us() + connection_timeout_ms(conn, ASK_TIMEOUT_MS) * KITH_MS;
+    struct wire_error err;
+    struct ask a;
+
+    /* Only the user's input can exceed a bound. */
+    if (wire_check(frame_kind(kind)->type, request, &err)) {
+        *ret_status = kith_misused("%s: %s", err.field, err.why);
+        return NULL;
+    }
+    const char *wrong = older_daemon_ignores(conn, kind, request, timeout_ms);
+
+    if (wrong) {
+        *ret_status =
+            kith_failed("hosts with an earlier version of Kith %s: upgrade them first", wrong);
+        return NULL;
+    }
+    while (a = connection_try(conn, kind, request, timeout_ms),
+           ask_is_busy(&a) && clock_now_us() < deadline_us)
+        ask_pause();
+    *ret_status = KITH_DONE;
+    conn->has_changed |= a.result == KITH_CLIENT_OK && a.kind == WIRE_CHANGED;
+    if (a.result == KITH_CLIENT_OK && a.kind == expected)
+        return a.answer;
+    *ret_status = report_failure(conn, &a);
+    return NULL;
+}
+
+const struct bus *connection_find_bus(struct connection *conn, const char *service, int *ret_status)
+{
+    struct get_bus request = {.service = bytes_str(service ? service : "")};
+    const struct bus *bus = connection_request(conn, WIRE_GET_BUS, &request, WIRE_BUS, ret_status);
+
+    if (!bus || !bus->problem.len)
+        return bus;
+    *ret_status =
+        kith_failed("the message bus is not running: " BYTES_FMT, BYTES_ARG(bus->problem));
+    return NULL;
+}

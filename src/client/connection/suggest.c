@@ -1,0 +1,154 @@
+#include "client/connection/suggest.h"
+
+#include "lib/base/nearest.h"
+
+#include <string.h>
+
+#define TIMEOUT_MS 1000 /* a hint must not delay the error for long */
+
+static const char **service_names(struct connection *conn, size_t *ret_n)
+{
+    struct ask a = connection_try(conn, WIRE_GET_SERVICES, &(struct get_services){0}, TIMEOUT_MS);
+    const struct services *all = a.answer;
+    bool there = a.result == KITH_CLIENT_OK && a.kind == WIRE_SERVICES;
+    const char **names = arena_array(conn->mem, there ? all->services_n : 0, sizeof(*names));
+
+    *ret_n = there ? all->services_n : 0;
+    for (size_t i = 0; i < *ret_n; i++)
+        names[i] = arena_str(conn->mem, all->services[i].name);
+    return names;
+}
+
+static const char **member_names(struct connection *conn, size_t *ret_n)
+{
+    struct ask a = connection_try(conn, WIRE_GET_MEMBERS, &(struct get_members){0}, TIMEOUT_MS);
+    const struct member_list *all = a.answer;
+    bool there = a.result == KITH_CLIENT_OK && a.kind == WIRE_MEMBER_LIST;
+    const char **names = arena_array(conn->mem, there ? all->members_n : 0, sizeof(*names));
+
+    *ret_n = there ? all->members_n : 0;
+    for (size_t i = 0; i < *ret_n; i++)
+        names[i] = arena_str(conn->mem, all->members[i].name);
+    return names;
+}
+
+/* True: a suggestion was printed, or the word is one of the names. */
+static bool compare(const char *word, const char **names, size_t n)
+{
+    const char *near = nearest(bytes_str(word), names, n);
+
+    if (near && strcmp(near, word) != 0)
+        kith_tell("did you mean %s?", near);
+    return near != NULL;
+}
+
+void suggest_volume(struct connection *conn, const char *word)
+{
+    struct ask a = connection_try(conn, WIRE_GET_VOLUMES, &(struct get_volumes){0}, TIMEOUT_MS);
+    const struct volume_list *all = a.result == KITH_CLIENT_OK && a.kind == WIRE_VOLUME_LIST
+                                        ? a.answer
+                                        : &(struct volume_list){0};
+    const char **names = arena_array(conn->mem, all->volumes_n, sizeof(*names));
+
+    for (size_t i = 0; i < all->volumes_n; i++) {
+        names[i] = arena_str(conn->mem, all->volumes[i].name);
+        if (strcmp(names[i], arena_printf(conn->mem, BYTES_FMT "_%s",
+                                          BYTES_ARG(all->volumes[i].stack), word)) == 0) {
+            kith_tell("did you mean %s?", names[i]);
+            return;
+        }
+    }
+    (void)compare(word, names, all->volumes_n);
+}
+
+static const struct stack_list *all_stacks(struct connection *conn)
+{
+    static const struct stack_list none;
+    struct ask a = connection_try(conn, WIRE_GET_STACKS, &(struct get_stacks){0}, TIMEOUT_MS);
+
+    return a.result == KITH_CLIENT_OK && a.kind == WIRE_STACK_LIST ? a.answer : &none;
+}
+
+/* Offers the full name of each stack's service whose short name is the word, or else is near it. True: there is one. */
+static bool compare_short_names(struct connection *conn, const char *word, bool skip_exact)
+{
+    const struct stack_list *all = all_stacks(conn);
+    size_t count = 0;
+
+    for (uint32_t i = 0; i < all->stacks_n; i++)
+        count += all->stacks[i].services_n;
+    const char **names = arena_array(conn->mem, count, sizeof(*names)), **next = names;
+
+    for (uint32_t i = 0; i < all->stacks_n; i++) {
+        for (uint32_t n = 0; n < all->stacks[i].services_n; n++)
+            *next++ = arena_str(conn->mem, all->stacks[i].services[n].name);
+    }
+    const char *near = nearest(bytes_str(word), names, count);
+
+    if (!near || (skip_exact && strcmp(near, word) == 0))
+        return near != NULL;
+    for (uint32_t i = 0; i < all->stacks_n; i++) {
+        for (uint32_t n = 0; n < all->stacks[i].services_n; n++) {
+            const struct stack_service *s = &all->stacks[i].services[n];
+
+            if (bytes_equal_str(s->name, near))
+                kith_tell("did you mean " BYTES_FMT ", the service %s of the stack " BYTES_FMT "?",
+                          BYTES_ARG(s->service), near, BYTES_ARG(all->stacks[i].name));
+        }
+    }
+    return true;
+}
+
+static bool is_among(const char *word, const char **names, size_t n)
+{
+    while (n && strcmp(names[n - 1], word) != 0)
+        n--;
+    return n > 0;
+}
+
+void suggest_service(struct connection *conn, const char *instance)
+{
+    const char *word = arena_str(conn->mem, bytes_of(instance, strcspn(instance, "/")));
+    size_t services_n;
+    const char **services = service_names(conn, &services_n);
+
+    if (!compare(word, services, services_n))
+        (void)compare_short_names(conn, word, /* skip_exact= */ false);
+}
+
+void suggest_stack(struct connection *conn, const char *word)
+{
+    const struct stack_list *all = all_stacks(conn);
+    const char **names = arena_array(conn->mem, all->stacks_n, sizeof(*names));
+
+    for (uint32_t i = 0; i < all->stacks_n; i++) {
+        names[i] = arena_str(conn->mem, all->stacks[i].name);
+        for (uint32_t n = 0; n < all->stacks[i].services_n; n++) {
+            const struct stack_service *s = &all->stacks[i].services[n];
+
+            if (bytes_equal_str(s->name, word) || bytes_equal_str(s->service, word)) {
+                kith_tell("%s is a service of the stack %s", word, names[i]);
+                return;
+            }
+        }
+    }
+    (void)compare(word, names, all->stacks_n);
+}
+
+void suggest_names(struct connection *conn, const char *const *words, size_t words_n,
+                   bool skip_exact)
+{
+    size_t services_n, members_n;
+    const char **services = service_names(conn, &services_n);
+    const char **members = member_names(conn, &members_n);
+
+    for (size_t i = 0; i < words_n; i++) {
+        const char *word = words[i];
+        bool is_count = word[strspn(word, "0123456789")] == '\0';
+
+        if (is_count || compare(word, services, services_n) || is_among(word, members, members_n))
+            continue;
+        if (!services_n || !compare_short_names(conn, word, skip_exact))
+            (void)compare(word, members, members_n);
+    }
+}

@@ -1,0 +1,271 @@
+#include "client/connection/wait.h"
+
+#include <string.h>
+
+#define STEP_MS 2000 /* for one look */
+
+/* A peer of an earlier release does not know get_rollout, and is silent: what it says of the service is all there
+ * is. */
+static bool look_as_before(struct connection *conn, const struct wait *w, struct bytes name,
+                           struct buf *line)
+{
+    struct ask a =
+        connection_try(conn, WIRE_GET_SERVICES, &(struct get_services){.service = name}, STEP_MS);
+
+    if (a.result != KITH_CLIENT_OK || (a.kind != WIRE_SERVICES && a.kind != WIRE_FAILED))
+        return false;
+    const struct services *all = a.kind == WIRE_SERVICES ? a.answer : NULL;
+    const struct service_info *s = all && all->services_n ? &all->services[0] : NULL;
+    uint32_t wanted = s && s->desired == DESIRED_RUNNING ? s->count : 0;
+
+    if (s ? w->removed || s->healthy != wanted || s->running != wanted : !w->removed)
+        buf_printf(line, "%s" BYTES_FMT " %u of %u", line->len ? ", " : "", BYTES_ARG(name),
+                   s ? s->healthy : 0, wanted);
+    return true;
+}
+
+/* Appends what is missing of one. KITH_FAILED: it will not come, which has been said. */
+static int look(struct connection *conn, const struct wait *w, struct bytes name, struct buf *line)
+{
+    struct ask a = connection_try(conn, WIRE_GET_ROLLOUT, &(struct get_rollout){name}, STEP_MS);
+    const char *comma = line->len ? ", " : "";
+
+    if (a.result == KITH_CLIENT_OK && a.kind == WIRE_ROLLOUT) {
+        const struct rollout *r = a.answer;
+
+        if (w->version && r->back.len)
+            return kith_failed_with("rolled_back",
+                                    BYTES_FMT
+                                    " was rolled back, because the new version failed: " BYTES_FMT,
+                                    BYTES_ARG(name), BYTES_ARG(r->back));
+        if (w->removed)
+            buf_printf(line, "%s" BYTES_FMT " is being removed", comma, BYTES_ARG(name));
+        else if (!r->settled)
+            buf_printf(line, "%s" BYTES_FMT " %u of %u%s" BYTES_FMT "%s", comma, BYTES_ARG(name),
+                       r->changed, r->wanted, r->waits.len ? " (" : "", BYTES_ARG(r->waits),
+                       r->waits.len ? ")" : "");
+    } else if (a.result == KITH_CLIENT_OK && a.kind == WIRE_FAILED) {
+        const struct failed *f = a.answer;
+
+        /* A permission on a stack covers a service only while it exists. */
+        if ((f->code == FAIL_CODE_NOT_FOUND || f->code == FAIL_CODE_NOT_ALLOWED) && w->removed)
+            return KITH_DONE;
+        if (f->code != FAIL_CODE_NOT_READY && f->code != FAIL_CODE_BUSY)
+            return kith_failed(BYTES_FMT, BYTES_ARG(f->text));
+        buf_printf(line, "%s" BYTES_FMT, comma, BYTES_ARG(f->text));
+    } else if (a.result != KITH_CLIENT_TIMEOUT || !look_as_before(conn, w, name, line)) {
+        buf_printf(line, "%sthe host does not respond", comma);
+    }
+    if (a.result == KITH_CLIENT_UNREACHABLE)
+        connection_close(conn);
+    return KITH_DONE;
+}
+
+static int look_at_all(struct connection *conn, const struct wait *w, struct buf *line)
+{
+    int status = KITH_DONE;
+
+    for (uint32_t i = 0; i < w->names_n && status == KITH_DONE; i++) {
+        status = look(conn, w, w->names[i], line);
+        arena_reset(conn->mem);
+    }
+    return status;
+}
+
+static size_t skip_digits(const struct buf *b, size_t at)
+{
+    while (at < b->len && b->data[at] >= '0' && b->data[at] <= '9')
+        at++;
+    return at;
+}
+
+/* But for how long something still takes: "starts again in 3 s". */
+static bool says_the_same(const struct buf *a, const struct buf *b)
+{
+    size_t i = 0, j = 0;
+
+    while (i < a->len && j < b->len && a->data[i] == b->data[j]) {
+        bool counts = i >= 3 && memcmp(a->data + i - 3, " in ", 4) == 0;
+
+        i = counts ? skip_digits(a, i + 1) : i + 1;
+        j = counts ? skip_digits(b, j + 1) : j + 1;
+    }
+    return i == a->len && j == b->len;
+}
+
+int wait_for_services(struct connection *conn, const struct wait *w, kith_time deadline_us)
+{
+    struct buf line = {0}, last = {0};
+    int status = look_at_all(conn, w, &line);
+
+    while (status == KITH_DONE && line.len) {
+        if (!says_the_same(&line, &last))
+            kith_tell("waiting: %s", buf_cstr(&line));
+        if (clock_now_us() >= deadline_us) {
+            status = kith_failed_with("wait_timeout",
+                                      "timed out waiting for %s; see `kith rollout` and `kith why`",
+                                      buf_cstr(&line));
+            break;
+        }
+        buf_reset(&last);
+        buf_append(&last, line.data, line.len);
+        buf_reset(&line);
+        ask_pause();
+        status = look_at_all(conn, w, &line);
+    }
+    buf_deinit(&line);
+    buf_deinit(&last);
+    return status;
+}
+
+/* Where it stands by the newest step of its history; PROPOSED when nobody can say. */
+static enum command_state command_stands(struct connection *conn, const struct ulid *id,
+                                         struct buf *why)
+{
+    struct ask a = connection_try(conn, WIRE_GET_COMMANDS,
+                                  &(struct get_commands){.id = *id, .limit = 1}, STEP_MS);
+    const struct commands *all = a.answer;
+
+    buf_reset(why);
+    if (a.result == KITH_CLIENT_UNREACHABLE)
+        connection_close(conn);
+    if (a.result == KITH_CLIENT_OK && a.kind == WIRE_FAILED &&
+        ((const struct failed *)a.answer)->code == FAIL_CODE_NOT_ALLOWED) {
+        buf_printf(why, "the command %s was accepted, but --wait cannot follow it: " BYTES_FMT,
+                   ulid_text(id).s, BYTES_ARG(((const struct failed *)a.answer)->text));
+        return COMMAND_STATE_FAILED;
+    }
+    if (a.result != KITH_CLIENT_OK || a.kind != WIRE_COMMANDS || !all->commands_n)
+        return COMMAND_STATE_PROPOSED;
+    const struct command_info *c = &all->commands[0];
+
+    if (c->history_n)
+        buf_append(why, c->history[c->history_n - 1].why.data,
+                   c->history[c->history_n - 1].why.len);
+    return c->state;
+}
+
+int wait_for_command(struct connection *conn, const struct ulid *id, kith_time deadline_us)
+{
+    struct buf why = {0};
+    enum command_state state = command_stands(conn, id, &why);
+
+    if (state < COMMAND_STATE_DONE)
+        kith_tell("waiting for the command to complete");
+    while (state < COMMAND_STATE_DONE && clock_now_us() < deadline_us) {
+        arena_reset(conn->mem);
+        ask_pause();
+        state = command_stands(conn, id, &why);
+    }
+    int status = KITH_DONE;
+
+    if (state < COMMAND_STATE_DONE)
+        status = kith_failed_with(
+            "wait_timeout",
+            "timed out, but the command continues: `kith commands %s` shows its state, "
+            "and `kith data SERVICE` the progress of its data",
+            ulid_text(id).s);
+    else if (state > COMMAND_STATE_DONE)
+        status = kith_failed("%s", buf_cstr(&why));
+    buf_deinit(&why);
+    return status;
+}
+
+void wait_name_instances(struct connection *conn, struct bytes host)
+{
+    struct ask a = connection_try(conn, WIRE_GET_INSTANCES, &(struct get_instances){0}, STEP_MS);
+    const struct instances *all = a.answer;
+
+    if (a.result != KITH_CLIENT_OK || a.kind != WIRE_INSTANCES)
+        return;
+    for (uint32_t n = 0; n < all->instances_n; n++) {
+        const struct instance_info *i = &all->instances[n];
+
+        if (i->pid &&
+            (bytes_equal(i->node_name, host) || bytes_equal_str(host, ulid_text(&i->node).s)))
+            kith_tell(BYTES_FMT " still runs on " BYTES_FMT ", as %s", BYTES_ARG(i->service),
+                      BYTES_ARG(i->node_name), ulid_text(&i->id).s);
+    }
+}
+
+/* The state of the batch, in conn->mem. NULL: ask again, or give up if *ret_status is set. */
+static const struct command_info *poll_batch(struct connection *conn, const struct ulid *id,
+                                             int *ret_status)
+{
+    struct ask a =
+        connection_try(conn, WIRE_GET_COMMANDS, &(struct get_commands){.id = *id}, STEP_MS);
+    const struct commands *all = a.answer;
+    const struct failed *failed =
+        a.result == KITH_CLIENT_OK && a.kind == WIRE_FAILED ? a.answer : NULL;
+
+    if (failed && failed->code == FAIL_CODE_NOT_ALLOWED)
+        *ret_status =
+            kith_failed("the command was accepted as %s, but cannot be followed: " BYTES_FMT,
+                        ulid_text(id).s, BYTES_ARG(failed->text));
+    if (a.result == KITH_CLIENT_UNREACHABLE)
+        connection_close(conn);
+    return a.result == KITH_CLIENT_OK && a.kind == WIRE_COMMANDS && all->commands_n ? all->commands
+                                                                                    : NULL;
+}
+
+static int not_in_time(const struct ulid *id)
+{
+    return kith_failed_with(
+        "wait_timeout", "timed out, but the command continues: `kith commands %s` shows its state",
+        ulid_text(id).s);
+}
+
+/* Prints each step whose state has changed since the last poll. */
+static void tell_news(const struct command_info *batch, uint8_t *told)
+{
+    for (uint32_t i = 0; i < batch->steps_n; i++) {
+        const struct command_part *step = &batch->steps[i];
+
+        if (step->state != told[i])
+            kith_tell("%s: " BYTES_FMT "%s" BYTES_FMT, command_state_name(step->state),
+                      BYTES_ARG(step->name), step->name.len ? ": " : "", BYTES_ARG(step->why));
+        told[i] = (uint8_t)step->state;
+    }
+}
+
+int wait_for_batch(struct connection *conn, const struct ulid *id, kith_time deadline_us)
+{
+    uint8_t told[COMMAND_INFO_STEPS_MAX_ITEMS] = {0};
+    int status = KITH_DONE;
+
+    for (; !status && clock_now_us() < deadline_us; ask_pause()) {
+        arena_reset(conn->mem);
+        const struct command_info *batch = poll_batch(conn, id, &status);
+
+        if (batch)
+            tell_news(batch, told);
+        if (!batch || batch->state < COMMAND_STATE_DONE)
+            continue;
+        for (uint32_t i = 0; batch->state > COMMAND_STATE_DONE && i < batch->history_n; i++) {
+            if (batch->history[i].state == batch->state)
+                return kith_failed(BYTES_FMT, BYTES_ARG(batch->history[i].why));
+        }
+        kith_tell("all changes are in effect");
+        return KITH_DONE;
+    }
+    return status ? status : not_in_time(id);
+}
+
+int wait_for_first_step(struct connection *conn, const struct ulid *id, kith_time deadline_us,
+                        struct changed *ret)
+{
+    int status = KITH_DONE;
+
+    for (; !status && clock_now_us() < deadline_us; ask_pause()) {
+        const struct command_info *batch = poll_batch(conn, id, &status);
+        const struct command_part *step = batch && batch->steps_n ? batch->steps : NULL;
+
+        if (!step || step->state == COMMAND_STATE_PROPOSED)
+            continue;
+        if (step->state > COMMAND_STATE_DONE)
+            return kith_failed(BYTES_FMT, BYTES_ARG(step->why));
+        *ret = (struct changed){.command = step->id, .text = step->why};
+        return KITH_DONE;
+    }
+    return status ? status : not_in_time(id);
+}

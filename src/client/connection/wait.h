@@ -1,0 +1,38 @@
+#ifndef KITH_CONNECTION_WAIT_H
+#define KITH_CONNECTION_WAIT_H
+/*
+ * Waits until a change is in effect, by polling the connected host. Progress and errors go to stderr.
+ *
+ * Deadlines are by clock_now_us(). Functions that return an int return KITH_DONE or KITH_FAILED. They may reset
+ * conn->mem, so their arguments must not be stored there.
+ */
+#include "client/connection/connection.h"
+
+/* Default timeouts. */
+#define WAIT_TIMEOUT_MS      60000
+#define WAIT_MOVE_TIMEOUT_MS 600000 /* for a change that moves data */
+
+struct wait {
+    const struct bytes *names;
+    uint32_t names_n;
+    bool version; /* they have a new version: fail as soon as that is rolled back */
+    bool removed; /* wait until they are gone */
+};
+
+/* Until the services are in their desired state. It prints what is still missing whenever that changes. */
+int wait_for_services(struct connection *conn, const struct wait *w, kith_time deadline_us);
+
+/* Until a command of any kind has completed. */
+int wait_for_command(struct connection *conn, const struct ulid *id, kith_time deadline_us);
+
+/* Until a batch has completed. It prints each change of a step's state. */
+int wait_for_batch(struct connection *conn, const struct ulid *id, kith_time deadline_us);
+
+/* Until the first step of a batch has been carried out. *ret is its result, in conn->mem. */
+int wait_for_first_step(struct connection *conn, const struct ulid *id, kith_time deadline_us,
+                        struct changed *ret);
+
+/* Prints the instances that still run on a host, which is given by name or id. */
+void wait_name_instances(struct connection *conn, struct bytes host);
+
+#endif

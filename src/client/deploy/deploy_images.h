@@ -1,0 +1,30 @@
+#ifndef KITH_DEPLOY_DEPLOY_IMAGES_H
+#define KITH_DEPLOY_DEPLOY_IMAGES_H
+/*
+ * Builds the images of a Compose project with the local builder, and pushes them.
+ *
+ * Functions that return an int return an exit status, and have reported any error on stderr.
+ */
+#include "client/deploy/pushing.h"
+#include "formats/compose/translate.h"
+
+struct built_image;
+
+/* The caller sets the first two members and zeroes the rest. image_work_deinit() of `work` frees it. */
+struct deploy_images {
+    const char *builder; /* see pushing_builder() */
+    bool dry_run;        /* build nothing, and assume the images of the last build */
+    struct image_work work;
+    struct image_facts *pushed; /* for struct compose_resolver */
+    struct built_image *built;
+    uint32_t built_n;
+};
+
+/* Looks up the pushed images, and runs the builds. The cluster is not changed. */
+int deploy_images_build(struct connection *conn, struct deploy_images *d, struct bytes stack,
+                        const struct translated *services);
+
+/* Pushes what was built. */
+int deploy_images_push(struct connection *conn, struct deploy_images *d);
+
+#endif

@@ -1,0 +1,183 @@
+#include "client/deploy/deploy_wait.h"
+
+#include <ctype.h>
+#include <string.h>
+#include <unistd.h>
+
+#define TIMEOUT_MS 600000 /* first pulls of large images take minutes */
+#define REQUEST_MS 2000
+#define POLL_US    100000
+#define CRASH_LOOP_EXITS                                                                           \
+    9 /* a dependency may come up meanwhile, and an update is rolled back earlier (VERSION_CHECK_EXITS) */
+/* Long enough for another host to be tried, and for a stopping instance to free its resources. */
+#define BLOCKED_US (10 * KITH_SEC)
+
+struct watched {
+    struct buf stage, steps; /* what was printed: see report() */
+    struct ulid instance;    /* and how often it had exited when it was first seen */
+    uint32_t exits;
+    uint32_t ready;
+    kith_time seen_us,
+        blocked_us; /* when it was last examined; the time without a host since `ready` rose */
+};
+
+struct waiting {
+    const struct deploy_watch *watch;
+    struct watched *watched; /* one for each service */
+    const struct stack_info *settled;
+};
+
+/* Prints each step once for each state and number of ready replicas. A step that differs only in its digits is a
+ * countdown, or the next round of a crash loop. */
+static void report(struct watched *w, const struct stack_service *s)
+{
+    struct buf stage = {0}, step = {0};
+
+    buf_printf(&stage, "%u/%u " BYTES_FMT, s->ready, s->wanted, BYTES_ARG(s->state));
+    if (!bytes_equal(buf_bytes(&stage), buf_bytes(&w->stage)))
+        buf_reset(&w->steps);
+    buf_byte(&step, '\n');
+    for (size_t i = 0; i < s->waits.len; i++) {
+        if (!isdigit(s->waits.data[i]))
+            buf_byte(&step, s->waits.data[i]);
+    }
+    buf_byte(&step, '\n');
+    if (!strstr(buf_cstr(&w->steps), buf_cstr(&step))) {
+        kith_tell(BYTES_FMT " %s%s" BYTES_FMT, BYTES_ARG(s->name), buf_cstr(&stage),
+                  s->waits.len ? ": " : "", BYTES_ARG(s->waits));
+        buf_append(&w->steps, step.data, step.len);
+    }
+    buf_deinit(&w->stage);
+    buf_deinit(&step);
+    w->stage = stage;
+}
+
+static bool is_crash_looping(struct watched *w, const struct stack_service *s)
+{
+    if (!ulid_equal(&w->instance, &s->instance)) {
+        w->instance = s->instance;
+        w->exits = s->exits;
+    }
+    return s->exits >= w->exits + CRASH_LOOP_EXITS;
+}
+
+/* The times add up, because a refused slot is placed again every few seconds. `excused`: room may be about to be
+ * freed. */
+static bool stays_blocked(struct watched *w, const struct stack_service *s, bool excused)
+{
+    kith_time now_us = clock_now_us();
+
+    if (s->ready > w->ready || excused)
+        w->blocked_us = 0;
+    else if (s->blocked.len && w->seen_us)
+        w->blocked_us += kith_time_min(now_us - w->seen_us, KITH_SEC);
+    w->ready = s->ready > w->ready ? s->ready : w->ready;
+    w->seen_us = now_us;
+    return s->blocked.len && w->blocked_us >= BLOCKED_US;
+}
+
+static bool is_removing(const struct stack_info *stack)
+{
+    for (uint32_t i = 0; i < stack->services_n; i++) {
+        if (bytes_equal_str(stack->services[i].state, "removing"))
+            return true;
+    }
+    return false;
+}
+
+static int fail(const struct waiting *w, const char *code, const struct stack_service *s,
+                const char *what, struct bytes why)
+{
+    if (!ulid_is_zero(&s->instance)) {
+        w->watch->show_output(w->watch->user, &s->instance, s->name);
+        kith_tell("more output: kith logs %s", ulid_text(&s->instance).s);
+    }
+    return kith_failed_with(code, BYTES_FMT " %s" BYTES_FMT "; see `kith why " BYTES_FMT "`",
+                            BYTES_ARG(s->name), what, BYTES_ARG(why), BYTES_ARG(s->service));
+}
+
+static const struct stack_service *find(const struct stack_info *stack, struct bytes name)
+{
+    for (uint32_t i = 0; i < stack->services_n; i++) {
+        if (bytes_equal(stack->services[i].service, name))
+            return &stack->services[i];
+    }
+    return NULL;
+}
+
+/* *ret_open is a service that has not settled, or NULL. */
+static int examine(const struct waiting *w, const struct stack_info *stack,
+                   const struct stack_service **ret_open)
+{
+    bool removing = is_removing(stack);
+
+    *ret_open = NULL;
+    for (uint32_t i = 0; i < w->watch->count; i++) {
+        const struct stack_service *s = find(stack, w->watch->specs[i].name);
+
+        if (!s)
+            return kith_failed(BYTES_FMT " was removed during the deploy",
+                               BYTES_ARG(w->watch->specs[i].name));
+        if (s->failure.len)
+            return fail(w, "service_failed", s, "", s->failure);
+        if (is_crash_looping(&w->watched[i], s))
+            return fail(w, "service_failed", s, "keeps exiting: ", s->waits);
+        if (stays_blocked(&w->watched[i], s, removing))
+            return kith_failed_with(
+                "service_failed",
+                BYTES_FMT " cannot start: " BYTES_FMT "; see `kith why " BYTES_FMT "`",
+                BYTES_ARG(s->name), BYTES_ARG(s->blocked), BYTES_ARG(s->service));
+        report(&w->watched[i], s);
+        /* Of several, one without dependencies is more likely the cause. */
+        if (!s->settled && (!*ret_open || !w->watch->specs[i].depends_on_n))
+            *ret_open = s;
+    }
+    return KITH_DONE;
+}
+
+static int poll_until_settled(struct connection *conn, struct waiting *w)
+{
+    kith_time deadline_us = clock_now_us() + connection_timeout_ms(conn, TIMEOUT_MS) * KITH_MS;
+
+    for (;; usleep(POLL_US)) {
+        arena_reset(conn->mem);
+        struct ask a = connection_try(conn, WIRE_GET_STACKS, &(struct get_stacks){w->watch->stack},
+                                      REQUEST_MS);
+        const struct stack_list *all = a.answer;
+        const struct stack_service *open;
+
+        if (a.result == KITH_CLIENT_UNREACHABLE)
+            connection_close(conn);
+        if (a.result != KITH_CLIENT_OK || a.kind != WIRE_STACK_LIST) {
+            if (clock_now_us() >= deadline_us)
+                return kith_failed_with(
+                    "wait_timeout",
+                    "the host does not respond; the deploy continues: see `kith ps`");
+            continue;
+        }
+        if (!all->stacks_n)
+            return kith_failed("the stack was removed during the deploy, or you may not see it");
+        if (examine(w, all->stacks, &open))
+            return KITH_FAILED;
+        if (open && clock_now_us() >= deadline_us)
+            return fail(w, "wait_timeout", open, "is not ready within the timeout: ", open->waits);
+        if (!open) {
+            w->settled = all->stacks;
+            return KITH_DONE;
+        }
+    }
+}
+
+const struct stack_info *deploy_wait(struct connection *conn, const struct deploy_watch *watch)
+{
+    struct arena mem = {0};
+    struct waiting w = {watch, .watched = arena_array(&mem, watch->count, sizeof(*w.watched))};
+
+    (void)poll_until_settled(conn, &w);
+    for (uint32_t i = 0; i < watch->count; i++) {
+        buf_deinit(&w.watched[i].stage);
+        buf_deinit(&w.watched[i].steps);
+    }
+    arena_deinit(&mem);
+    return w.settled;
+}

@@ -1,0 +1,237 @@
+#include "client/deploy/digests.h"
+
+#include "core/wire/gen/image.h"
+#include "core/wire/gen/push.h"
+#include "core/wire/image_reference.h"
+#include "formats/compose/deployment.h"
+#include "workload/image/image_inspect.h"
+
+#define APPLY_TIMEOUT_S 20
+#define ANSWER_MARGIN_S 10
+
+/* ---- asking the hosts ---- */
+
+static bool has_digests(const struct image_facts *images, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        if (!images[i].digest.len)
+            return false;
+    }
+    return true;
+}
+
+static void take_answer(const struct resolved_images *answer, struct image_facts *images,
+                        uint32_t count, struct arena *mem)
+{
+    for (uint32_t i = 0, next = 0; i < count && next < answer->images_n; i++) {
+        if (!images[i].digest.len)
+            wire_copy(mem, &image_facts_struct, &images[i], &answer->images[next++]);
+    }
+}
+
+/* An earlier release does not answer at all. An empty request shows that without the long wait for a registry. */
+static struct ask ask_for_digests(struct connection *conn, const struct resolve_images *request)
+{
+    struct resolve_images empty = {.service = request->service, .stack = request->stack};
+    struct ask a = connection_try(conn, WIRE_RESOLVE_IMAGES, &empty, ASK_TIMEOUT_MS);
+
+    if (a.result != KITH_CLIENT_OK || a.kind != WIRE_RESOLVED_IMAGES)
+        return a;
+    return connection_try(conn, WIRE_RESOLVE_IMAGES, request,
+                          (int)(request->timeout_s + ANSWER_MARGIN_S) * 1000);
+}
+
+/* For the images without a digest. The hosts' errors replace those in *why. A cluster that refuses the request, as an
+ * older one does, leaves *why as it is: what the caller sends next is refused too, or works without digests. */
+static void ask_hosts(struct connection *conn, struct resolve_images request,
+                      struct image_facts *images, uint32_t count, struct arena *mem,
+                      struct buf *why)
+{
+    struct bytes *references = arena_array(mem, count + 1, sizeof(*references));
+    struct wire_error err;
+
+    request.references = references;
+    for (uint32_t i = 0; i < count; i++) {
+        if (!images[i].digest.len)
+            references[request.references_n++] = images[i].reference;
+    }
+    if (!request.references_n || wire_check(&resolve_images_struct, &request, &err))
+        return;
+    struct ask a = ask_for_digests(conn, &request);
+
+    if (a.result != KITH_CLIENT_OK) {
+        buf_str(why, "the host did not resolve the images: it may run an earlier release\n");
+    } else if (a.kind == WIRE_RESOLVED_IMAGES) {
+        const struct resolved_images *answer = a.answer;
+
+        take_answer(answer, images, count, mem);
+        buf_reset(why);
+        buf_append(why, answer->why.data, answer->why.len);
+    } else if (a.kind == WIRE_FAILED) {
+        const struct failed *failed = a.answer;
+
+        if (failed->code == FAIL_CODE_NOT_FOUND || failed->code == FAIL_CODE_BUSY)
+            buf_printf(why, "the hosts cannot resolve images: " BYTES_FMT "\n",
+                       BYTES_ARG(failed->text));
+    }
+}
+
+bool digests_resolve(void *arg, struct image_facts *images, uint32_t count, struct arena *mem,
+                     struct buf *why)
+{
+    const struct digests_for *of = arg;
+    struct resolve_images request = {.stack = of->stack, .timeout_s = COMPOSE_INSPECT_TIMEOUT_S};
+    struct buf errors = {0};
+
+    if (!image_inspect(images, count, request.timeout_s, mem, &errors))
+        ask_hosts(of->conn, request, images, count, mem, &errors);
+    buf_append(why, errors.data, errors.len);
+    buf_deinit(&errors);
+    return has_digests(images, count);
+}
+
+/* ---- service files ---- */
+
+/* The container of the service as it is now; NULL: there is none. It lasts until the next request. */
+static const struct container_spec *present(struct connection *conn,
+                                            const struct service_spec *spec)
+{
+    struct ask a =
+        connection_try(conn, WIRE_GET_SERVICES, &(struct get_services){.service = spec->name},
+                       connection_timeout_ms(conn, ASK_TIMEOUT_MS));
+    const struct services *all =
+        a.result == KITH_CLIENT_OK && a.kind == WIRE_SERVICES ? a.answer : NULL;
+
+    return all && all->services_n && all->services[0].spec ? &all->services[0].spec->container
+                                                           : NULL;
+}
+
+/* Gives it the digest that its service has, if that still holds. Returns whether the tag has to be resolved. */
+static bool keep_digest(struct connection *conn, struct service_spec *spec, bool pull,
+                        struct arena *mem)
+{
+    struct container_spec *next = &spec->container;
+    const struct container_spec *is = next->image.len ? present(conn, spec) : NULL;
+    bool same = is && bytes_equal(is->image, next->image), in_stack = spec->stack.name.len > 0;
+
+    if (is && !same && next->digest.len && bytes_equal(is->digest, next->digest))
+        kith_tell("warning: " BYTES_FMT " names another image, but container.digest still pins the "
+                  "previous one; remove that key to run the new image",
+                  BYTES_ARG(spec->name));
+    if (!next->image.len || next->digest.len)
+        return false;
+    if (image_reference_is_layout(next->image))
+        return in_stack;
+    if (same && !pull && (is->digest.len || !in_stack)) {
+        next->digest = arena_bytes(mem, is->digest);
+        return false;
+    }
+    return in_stack || !image_reference_digest(next->image).len;
+}
+
+/* Gives it the pushed image that it names. Returns whether no registry is to be asked. That also holds once the host
+ * has not answered (*may_ask): a registry may have another image of that name, and the host looks it up again. */
+static bool use_pushed(struct connection *conn, struct service_spec *spec, bool *may_ask,
+                       struct arena *mem)
+{
+    struct container_spec *next = &spec->container;
+    struct get_pushed request = {
+        .names = &next->image, .names_n = 1, .stack = spec->stack.name, .service = spec->name};
+
+    if (!image_reference_pushed((struct image_owner){.kind = IMAGE_OWNER_CLUSTER}, next->image, mem)
+             .len)
+        return false;
+    if (!*may_ask)
+        return true;
+    struct ask a = connection_try(conn, WIRE_GET_PUSHED, &request, ASK_TIMEOUT_MS);
+    const struct pushed_images *found =
+        a.result == KITH_CLIENT_OK && a.kind == WIRE_PUSHED_IMAGES ? a.answer : NULL;
+
+    *may_ask = a.result == KITH_CLIENT_OK && !ask_is_busy(&a);
+    if (!*may_ask) {
+        kith_tell(
+            "warning: the host did not resolve the images: it is busy, or runs an earlier release. Each host "
+            "resolves a new tag of a registry, so replicas may run different images");
+        return true;
+    }
+    if (!found || !found->images_n || !found->images->facts.digest.len)
+        return image_reference_is_pushed(next->image); /* which no registry has either */
+    next->image = arena_bytes(mem, found->images->facts.pushed);
+    next->digest = arena_bytes(mem, found->images->facts.digest);
+    image_reference_set_platforms(next, found->images->facts.platforms,
+                                  found->images->facts.platforms_n, mem);
+    return true;
+}
+
+/* The entry of this reference, which is added if it is new. */
+static struct image_facts *entry_of(struct image_facts *images, uint32_t *count,
+                                    struct bytes reference)
+{
+    uint32_t i = 0;
+
+    while (i < *count && !bytes_equal(images[i].reference, reference))
+        i++;
+    *count += i == *count;
+    images[i].reference = reference;
+    return &images[i];
+}
+
+/* Resolves the tags of services that are all in a stack, or all outside of one. */
+static void pin_all(struct connection *conn, struct service_spec **specs, uint32_t specs_n,
+                    struct arena *mem)
+{
+    struct image_facts *images = arena_array(mem, specs_n, sizeof(*images));
+    struct resolve_images request = {.service = specs[0]->name,
+                                     .stack = specs[0]->stack.name,
+                                     .digests_only = true,
+                                     .timeout_s = APPLY_TIMEOUT_S};
+    struct buf why = {0};
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < specs_n; i++)
+        (void)entry_of(images, &count, specs[i]->container.image);
+    if (request.stack.len)
+        (void)image_inspect_digests(images, count, APPLY_TIMEOUT_S, mem, &why);
+    ask_hosts(conn, request, images, count, mem, &why);
+    if (why.len && has_digests(images, count))
+        kith_tell("warning: %.*s", (int)why.len - 1, buf_cstr(&why));
+    else if (why.len)
+        kith_tell("warning: %seach host resolves the tag, so replicas may run different images",
+                  buf_cstr(&why));
+    buf_deinit(&why);
+    for (uint32_t i = 0; i < specs_n; i++) {
+        const struct image_facts *image = entry_of(images, &count, specs[i]->container.image);
+
+        specs[i]->container.digest = image->digest;
+        image_reference_set_platforms(&specs[i]->container, image->platforms, image->platforms_n,
+                                      mem);
+    }
+}
+
+void digests_pin(struct connection *conn, struct service_file *file, bool pull, struct arena *mem)
+{
+    struct service_spec *specs = arena_array(mem, file->count, sizeof(*specs));
+    struct service_spec **groups[2]; /* by whether they are in a stack */
+    uint32_t counts[2] = {0, 0};
+    bool may_ask = true;
+
+    for (int g = 0; g < 2; g++)
+        groups[g] = arena_array(mem, file->count, sizeof(struct service_spec *));
+    for (uint32_t i = 0; i < file->count; i++) {
+        bool in_stack = file->specs[i].stack.name.len > 0;
+
+        specs[i] = file->specs[i];
+        bool resolves = keep_digest(conn, &specs[i], pull, mem);
+        bool kept = specs[i].container.digest.len && !file->specs[i].container.digest.len;
+
+        if ((resolves || kept) && use_pushed(conn, &specs[i], &may_ask, mem))
+            continue;
+        if (resolves && !image_reference_is_pushed(specs[i].container.image))
+            groups[in_stack][counts[in_stack]++] = &specs[i];
+    }
+    for (int g = 0; g < 2; g++) {
+        if (counts[g])
+            pin_all(conn, groups[g], counts[g], mem);
+    }
+    file->specs = specs;
+}

@@ -1,0 +1,27 @@
+#ifndef KITH_DEPLOY_DIGESTS_H
+#define KITH_DEPLOY_DIGESTS_H
+/* Resolves tags to digests before a version is applied, so that all its replicas run the same image. */
+#include "client/connection/connection.h"
+#include "core/wire/gen/stack.h"
+#include "formats/spec/service_file.h"
+
+struct digests_for {
+    struct connection *conn;
+    struct bytes stack;
+};
+
+/* For struct compose_resolver, with a struct digests_for. The hosts resolve what this machine cannot read. */
+bool digests_resolve(void *arg, struct image_facts *images, uint32_t count, struct arena *mem,
+                     struct buf *why);
+
+/*
+ * Gives each container of a service file the pushed image that it names, else the digest that its service has for the
+ * same image, else the registry's. `pull` ignores the service's digest. If no host can read a tag, it prints a warning,
+ * and each host resolves the tag when it pulls. New data is allocated in mem.
+ *
+ * Outside a stack, the behaviour of earlier releases remains: only the hosts read the registry, a service that runs an
+ * unpinned tag is not restarted to pin it, and a layout is not pinned.
+ */
+void digests_pin(struct connection *conn, struct service_file *file, bool pull, struct arena *mem);
+
+#endif

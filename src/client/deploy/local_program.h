@@ -1,0 +1,21 @@
+#ifndef KITH_DEPLOY_LOCAL_PROGRAM_H
+#define KITH_DEPLOY_LOCAL_PROGRAM_H
+/* Runs a local program, such as tar, and reads its standard output. Its standard error is that of `kith`. */
+#include "lib/base/buf.h"
+
+#include <sys/types.h>
+
+struct local_program {
+    const char *name;
+    pid_t pid;
+    int fd; /* its standard output */
+};
+
+/* Each returns KITH_DONE, or KITH_FAILED, which has been reported. */
+int local_program_start(struct local_program *ret, const char *const argv[]);
+/* Waits for its exit. With `abandon` it is killed first, and nothing is reported. */
+int local_program_end(struct local_program *p, bool abandon);
+/* Appends its output, without the last line end. */
+int local_program_output(struct buf *ret, const char *const argv[]);
+
+#endif

@@ -1,0 +1,62 @@
+#include "client/deploy/local_project.h"
+
+#include "formats/compose/deployment.h"
+#include "formats/view/diagnostics.h"
+#include "lib/os/file.h"
+#include "workload/image/image_inspect.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+static int read_local(void *arg, const char *path, struct buf *ret)
+{
+    int result =
+        file_read(ret, strcmp(path, "-") == 0 ? "/dev/stdin" : path, COMPOSE_FILE_MAX_BYTES);
+
+    (void)arg;
+    return result == FILE_ABSENT ? -ENOENT : result == FILE_TOO_LONG ? -EFBIG : result;
+}
+
+static enum compose_file_type local_type(void *arg, const char *path)
+{
+    struct stat st;
+
+    (void)arg;
+    if (stat(path, &st) != 0) /* what cannot be examined must not pass for absent */
+        return errno == ENOENT || errno == ENOTDIR ? COMPOSE_ABSENT : COMPOSE_SPECIAL;
+    return S_ISREG(st.st_mode)   ? COMPOSE_REGULAR
+           : S_ISDIR(st.st_mode) ? COMPOSE_DIRECTORY
+                                 : COMPOSE_SPECIAL;
+}
+
+struct compose_options local_project_options(struct arena *mem)
+{
+    char here[PATH_MAX];
+
+    return (struct compose_options){
+        .files = {.read = read_local, .type = local_type},
+        .working_directory = arena_printf(mem, "%s", getcwd(here, sizeof(here)) ? here : "/"),
+        .environment = (const char *const *)environ,
+    };
+}
+
+bool local_project_inspect(void *arg, struct image_facts *images, uint32_t count, struct arena *mem,
+                           struct buf *why)
+{
+    (void)arg;
+    return image_inspect(images, count, COMPOSE_INSPECT_TIMEOUT_S, mem, why);
+}
+
+int local_project_report(struct compose_context *c, const char *consequence)
+{
+    char *rest = arena_str(c->mem, buf_bytes(&c->warnings));
+
+    for (const char *line; (line = strsep(&rest, "\n")) != NULL && *line;)
+        kith_tell("warning: %s", line);
+    kith_tell_report(&c->errors);
+    compose_context_deinit(c);
+    return c->errors_n ? kith_failed("%s", consequence) : KITH_DONE;
+}

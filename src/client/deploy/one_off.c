@@ -1,0 +1,94 @@
+#include "client/deploy/one_off.h"
+
+#include "formats/compose/translate.h"
+#include "formats/spec/keys/service_keys.h"
+#include "lib/base/name_syntax.h"
+
+static void set_command(const char *const *command, size_t command_n, const struct service_spec *of,
+                        struct service_spec *spec, struct arena *mem)
+{
+    struct bytes *argv = arena_array(mem, command_n + 1, sizeof(*argv));
+
+    spec->argv = argv;
+    if (of->argv_n && bytes_equal_str(of->argv[0], SEALED_ENTRYPOINT))
+        argv[spec->argv_n++] = of->argv[0];
+    for (size_t i = 0; i < command_n; i++)
+        argv[spec->argv_n++] = compose_literal(mem, bytes_str(command[i]));
+    spec->container.arguments = of->container.arguments || !of->argv_n;
+}
+
+static struct service_spec job_like(const struct service_spec *of, struct arena *mem)
+{
+    struct network_use *networks = arena_array(mem, of->network.networks_n, sizeof(*networks));
+    struct service_spec spec = service_defaults;
+    struct ulid id = ask_fresh_id();
+
+    spec.count = 0;
+    spec.job.kind = JOB_KIND_MANUAL;
+    spec.on_exit = ON_EXIT_NEVER;
+    spec.stack = of->stack;
+    spec.stack.service =
+        bytes_str(arena_printf(mem, "%.100s-run-%02x%02x%02x", arena_str(mem, of->stack.service),
+                               id.b[13], id.b[14], id.b[15]));
+    spec.name = stack_full_name(mem, spec.stack.name, spec.stack.service);
+    spec.container = of->container;
+    spec.container.attached = true;
+    spec.sealed = of->sealed;
+    spec.user = of->user;
+    spec.own_user = of->own_user;
+    spec.stop = of->stop;
+    spec.limits = of->limits;
+#define SAME_LIST(field) (spec.field = of->field, spec.field##_n = of->field##_n)
+    SAME_LIST(env);
+    SAME_LIST(secrets);
+    SAME_LIST(files);
+    SAME_LIST(needs);
+    SAME_LIST(wants);
+    SAME_LIST(depends_on);
+    SAME_LIST(require);
+    SAME_LIST(affinity);
+#undef SAME_LIST
+    spec.network = of->network;
+    spec.network.publish_n = 0;
+    spec.network.networks = networks;
+    for (uint32_t i = 0; i < of->network.networks_n; i++) {
+        networks[i] = of->network.networks[i];
+        networks[i].aliases_n = 0;
+    }
+    return spec;
+}
+
+int one_off_create(struct connection *conn, const char *service, const char *const *command,
+                   size_t command_n, struct arena *mem, struct bytes *ret_name)
+{
+    int status;
+    const struct services *found = connection_request(
+        conn, WIRE_GET_SERVICES, &(struct get_services){.service = bytes_str(service)},
+        WIRE_SERVICES, &status);
+    const struct service_spec *of = found && found->services_n ? found->services[0].spec : NULL;
+
+    if (!found)
+        return status;
+    if (!of || !of->stack.name.len || !of->container.image.len)
+        return kith_failed("%s is not a container of a stack that you may read: use `kith exec`",
+                           service);
+    struct service_spec spec = job_like(of, mem);
+    struct apply request = {.id = ask_fresh_id(), .specs = &spec, .specs_n = 1};
+
+    set_command(command, command_n, of, &spec, mem);
+    if (connection_request(conn, WIRE_APPLY, &request, WIRE_CHANGED, &status))
+        *ret_name = spec.name;
+    return status;
+}
+
+void one_off_remove(struct connection *conn, struct bytes name)
+{
+    struct change request = {.id = ask_fresh_id(),
+                             .kind = COMMAND_KIND_RM,
+                             .service = name,
+                             .force = true,
+                             .purge = true};
+    int status;
+
+    (void)connection_request(conn, WIRE_CHANGE, &request, WIRE_CHANGED, &status);
+}

@@ -1,0 +1,59 @@
+#include "client/deploy/progress_bar.h"
+
+#include "formats/view/diagnostics.h"
+#include "lib/os/clock.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
+
+#define BAR_US       (100 * KITH_MS)
+#define LINE_US      (5 * KITH_SEC)
+#define ANNOUNCED_MB 10 /* a smaller transfer prints a line only if it is slow */
+#define CLEAR_LINE   "\r\033[K"
+
+/* 0: it is not a terminal that can redraw a line. */
+static int count_columns(void)
+{
+    const char *term = getenv("TERM");
+    struct winsize size;
+
+    if (ioctl(STDERR_FILENO, TIOCGWINSZ, &size) != 0 || (term && strcmp(term, "dumb") == 0))
+        return 0;
+    return size.ws_col ? size.ws_col : 80;
+}
+
+void progress_show(struct progress *p, uint64_t bytes)
+{
+    static const char full[] = "========================";
+    int columns = count_columns(), width = (int)sizeof(full) - 1;
+    kith_time now_us = clock_now_us();
+    double megabytes = (double)bytes / 1e6, total = (double)p->total_bytes / 1e6;
+    struct buf line = {0};
+
+    if (p->shown_us && now_us < p->shown_us + (columns ? BAR_US : LINE_US))
+        return;
+    bool first = !p->shown_us;
+
+    p->shown_us = now_us;
+    if (!columns) {
+        if (!first || total >= ANNOUNCED_MB)
+            kith_tell("sending %s: %.1f of %.1f MB", p->what, megabytes, total);
+        return;
+    }
+    buf_printf(&line, "[%-*.*s] %.1f/%.1f MB %s", width,
+               (int)(total > 0 ? width * megabytes / total : width), full, megabytes, total,
+               p->what);
+    fprintf(stderr, CLEAR_LINE "%.*s", columns - 1, buf_cstr(&line));
+    p->drawn = true;
+    buf_deinit(&line);
+}
+
+void progress_clear(struct progress *p)
+{
+    if (p->drawn)
+        fputs(CLEAR_LINE, stderr);
+    p->drawn = false;
+}

@@ -1,0 +1,20 @@
+#ifndef KITH_DEPLOY_PROGRESS_BAR_H
+#define KITH_DEPLOY_PROGRESS_BAR_H
+/* The progress of a transfer on standard error: a bar on a terminal, and otherwise a line every few seconds. */
+#include "lib/base/time.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct progress {
+    const char *what; /* printable */
+    uint64_t total_bytes;
+    kith_time shown_us; /* 0: not yet */
+    bool drawn;         /* the bar is on the screen */
+};
+
+void progress_show(struct progress *p, uint64_t bytes);
+/* Removes the bar. Call it before printing anything else. */
+void progress_clear(struct progress *p);
+
+#endif

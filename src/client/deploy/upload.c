@@ -1,0 +1,462 @@
+#include "client/deploy/upload.h"
+
+#include "client/deploy/local_program.h"
+#include "lib/base/mem.h"
+#include "lib/base/volume_names.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <sodium.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define PART_BYTES        (512u << 10)
+#define PART_TIMEOUT_MS   120000 /* the last one waits for the disk */
+#define COPIES_TIMEOUT_MS 60000
+#define PROGRESS_US       (5 * KITH_SEC)
+#define SINGLE_FILE       "file" /* its name in the archive */
+
+enum packing { PACKING_DIRECTORY, PACKING_FILE, PACKING_IMPORT, PACKING_NONE };
+
+struct upload {
+    struct upload *next;
+    const char *path;
+    enum packing packing;
+    int archive_fd;           /* PACKING_NONE */
+    struct put_blob blob;     /* without offset and data */
+    struct mount_spec *seeds; /* borrowed; NULL: it is no seed, or that has been looked at */
+    bool needless, marked;
+    struct bytes syncs; /* the volume that it is copied into; empty: none */
+    struct arena mem;
+};
+
+/* ---- reading it ---- */
+
+static int start_tar(struct local_program *ret, struct upload *u)
+{
+    const char *argv[16] = {"tar", "--create", "--file=-", "--sort=name", "--numeric-owner"};
+    const char **next = argv + 5;
+
+    if (u->packing == PACKING_IMPORT) {
+        *next++ = "--format=posix";
+        *next++ = "--pax-option=exthdr.name=%d/PaxHeaders/%f,delete=atime,delete=ctime";
+        *next++ = "--xattrs";
+        *next++ = "--acls";
+    } else { /* a fresh checkout has the same digest */
+        *next++ = "--format=gnu";
+        *next++ = "--mtime=@0";
+    }
+    *next++ = "--no-unquote";
+    if (u->packing == PACKING_FILE) {
+        *next++ = "--transform=s,.*," SINGLE_FILE ",";
+        *next++ = "--absolute-names";
+        *next = u->path;
+    } else {
+        *next++ = arena_printf(&u->mem, "--directory=%s", u->path);
+        *next = ".";
+    }
+    return local_program_start(ret, argv);
+}
+
+/* Fills the buffer, but for the end of the input. */
+static ssize_t read_part(int fd, uint8_t *part)
+{
+    size_t len = 0;
+
+    while (len < PART_BYTES) {
+        ssize_t n = read(fd, part + len, PART_BYTES - len);
+
+        if (n == 0)
+            break;
+        if (n < 0 && errno != EINTR)
+            return -1;
+        len += n > 0 ? (size_t)n : 0;
+    }
+    return (ssize_t)len;
+}
+
+typedef int part_taker(void *arg, struct bytes part);
+
+static int read_all(int fd, const char *path, part_taker *take, void *arg)
+{
+    uint8_t *part = mem_alloc(PART_BYTES);
+    int status = KITH_DONE;
+    ssize_t n;
+
+    while (status == KITH_DONE && (n = read_part(fd, part)) != 0)
+        status = n < 0 ? kith_failed("cannot read %s: %s", path, strerror(errno))
+                       : take(arg, bytes_of(part, (size_t)n));
+    mem_free(part);
+    return status;
+}
+
+static int read_archive(struct upload *u, part_taker *take, void *arg)
+{
+    struct local_program tar;
+
+    if (u->packing == PACKING_NONE)
+        return lseek(u->archive_fd, 0, SEEK_SET) != 0
+                   ? kith_failed("cannot read %s: %s", u->path, strerror(errno))
+                   : read_all(u->archive_fd, u->path, take, arg);
+    if (start_tar(&tar, u) != KITH_DONE)
+        return KITH_FAILED;
+    return local_program_end(&tar, read_all(tar.fd, u->path, take, arg) != KITH_DONE);
+}
+
+struct hashing {
+    struct upload *upload;
+    crypto_hash_sha256_state state;
+};
+
+static int hash_part(void *arg, struct bytes part)
+{
+    struct hashing *h = arg;
+    struct put_blob *blob = &h->upload->blob;
+
+    crypto_hash_sha256_update(&h->state, part.data, part.len);
+    blob->size += part.len;
+    if (!blob->transient && blob->size > UPLOAD_CONTENT_MAX)
+        return kith_failed(
+            "%s has more than %u GiB, which is too much to ship with a service: put it into a volume with `kith volume import`",
+            h->upload->path, (unsigned)(UPLOAD_CONTENT_MAX >> 30));
+    return KITH_DONE;
+}
+
+static int find_digest(struct upload *u)
+{
+    struct hashing h = {.upload = u};
+    uint8_t sum[crypto_hash_sha256_BYTES];
+    char *hex = arena_alloc(&u->mem, BLOB_DIGEST_LEN + 1);
+
+    crypto_hash_sha256_init(&h.state);
+    if (read_archive(u, hash_part, &h) != KITH_DONE)
+        return KITH_FAILED;
+    crypto_hash_sha256_final(&h.state, sum);
+    u->blob.digest = bytes_str(sodium_bin2hex(hex, BLOB_DIGEST_LEN + 1, sum, sizeof(sum)));
+    return u->blob.size ? KITH_DONE : kith_failed("%s is empty", u->path);
+}
+
+/* ---- what is to be sent ---- */
+
+static struct upload *add(struct upload_set *set, const char *path)
+{
+    struct upload *u = mem_alloc(sizeof(*u));
+
+    *u = (struct upload){.next = set->first, .archive_fd = -1};
+    u->path = arena_str(&u->mem, bytes_str(path));
+    set->first = u;
+    return u;
+}
+
+void upload_set_deinit(struct upload_set *set)
+{
+    while (set->first) {
+        struct upload *u = set->first;
+
+        set->first = u->next;
+        if (u->archive_fd >= 0)
+            close(u->archive_fd);
+        arena_deinit(&u->mem);
+        mem_free(u);
+    }
+}
+
+static const struct upload *find_packed(const struct upload *like)
+{
+    const struct upload *u = like->next;
+
+    while (u && !(u->packing == like->packing && u->blob.transient == like->blob.transient &&
+                  u->blob.digest.len && strcmp(u->path, like->path) == 0))
+        u = u->next;
+    return u;
+}
+
+int upload_mount(struct upload_set *set, struct mount_spec *mount, const char *path,
+                 const struct service_spec *owner)
+{
+    bool seeds = mount->kind == MOUNT_KIND_VOLUME;
+    char real[PATH_MAX];
+    struct stat st;
+
+    if (!realpath(path, real) || stat(real, &st) != 0)
+        return kith_failed("cannot read %s, which " BYTES_FMT " mounts at " BYTES_FMT ": %s", path,
+                           BYTES_ARG(owner->name), BYTES_ARG(mount->at), strerror(errno));
+    if (!S_ISDIR(st.st_mode) && (seeds || !S_ISREG(st.st_mode)))
+        return kith_failed(
+            "%s, which " BYTES_FMT " mounts at " BYTES_FMT ", has to be a directory%s", path,
+            BYTES_ARG(owner->name), BYTES_ARG(mount->at), seeds ? "" : " or a regular file");
+    struct upload *u = add(set, real);
+
+    u->packing = S_ISDIR(st.st_mode) ? PACKING_DIRECTORY : PACKING_FILE;
+    u->blob = (struct put_blob){.transient = seeds,
+                                .service = arena_bytes(&u->mem, owner->name),
+                                .stack = arena_bytes(&u->mem, owner->stack.name)};
+    u->seeds = seeds ? mount : NULL;
+    const struct upload *packed = find_packed(u);
+
+    if (packed) {
+        u->blob.digest = packed->blob.digest;
+        u->blob.size = packed->blob.size;
+    } else if (find_digest(u) != KITH_DONE) {
+        return KITH_FAILED;
+    }
+    *(seeds ? &mount->seed : &mount->content) = u->blob.digest;
+    if (u->packing == PACKING_FILE)
+        mount->subpath = bytes_str(SINGLE_FILE);
+    return KITH_DONE;
+}
+
+int upload_service_file(struct upload_set *set, struct service_file *file, struct arena *mem)
+{
+    struct service_spec *specs = arena_array(mem, file->count + 1, sizeof(*specs));
+
+    for (uint32_t i = 0; i < file->count; i++) {
+        specs[i] = file->specs[i];
+        struct container_spec *container = &specs[i].container;
+        struct mount_spec *mounts =
+            container->mounts_n ? arena_array(mem, container->mounts_n, sizeof(*mounts)) : NULL;
+
+        for (uint32_t n = 0; n < container->mounts_n; n++) {
+            mounts[n] = container->mounts[n];
+            struct bytes path =
+                mounts[n].kind == MOUNT_KIND_CONTENT ? mounts[n].content : mounts[n].seed;
+
+            if (bytes_starts(path, bytes_str("/")) &&
+                upload_mount(set, &mounts[n], arena_str(mem, path), &specs[i]) != KITH_DONE)
+                return KITH_FAILED;
+        }
+        container->mounts = mounts;
+    }
+    file->specs = specs;
+    return KITH_DONE;
+}
+
+static int spool_part(void *arg, struct bytes part)
+{
+    const struct upload *u = arg;
+
+    errno = ENOSPC;
+    if (write(u->archive_fd, part.data, part.len) == (ssize_t)part.len)
+        return KITH_DONE;
+    return kith_failed(
+        "cannot keep the archive in a temporary file: %s; set TMPDIR, or name a file",
+        strerror(errno));
+}
+
+/* A pipe can be read only once. */
+static int spool(struct upload *u, int fd)
+{
+    const char *dir = getenv("TMPDIR");
+
+    u->archive_fd = open(dir && *dir ? dir : "/var/tmp", O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+    if (u->archive_fd < 0)
+        return kith_failed("cannot create a temporary file: %s; set TMPDIR", strerror(errno));
+    return read_all(fd, u->path, spool_part, u);
+}
+
+static int open_source(struct upload *u)
+{
+    bool is_input = strcmp(u->path, "-") == 0;
+    int fd = is_input ? dup(STDIN_FILENO) : open(u->path, O_RDONLY | O_CLOEXEC);
+    struct stat st;
+    int status = KITH_DONE;
+
+    u->path = is_input ? "standard input" : u->path;
+    u->packing = PACKING_NONE;
+    if (fd < 0 || fstat(fd, &st) != 0)
+        status = kith_failed("cannot read %s: %s", u->path, strerror(errno));
+    else if (isatty(fd))
+        status = kith_failed("%s is a terminal: pipe a tar archive into it", u->path);
+    else if (S_ISDIR(st.st_mode) && !is_input)
+        u->packing = PACKING_IMPORT;
+    else if (S_ISREG(st.st_mode))
+        u->archive_fd = fcntl(fd, F_DUPFD_CLOEXEC, 0);
+    else
+        status = spool(u, fd);
+    if (fd >= 0)
+        close(fd);
+    return status;
+}
+
+int upload_import(struct upload_set *set, const char *source, struct bytes stack,
+                  struct bytes *ret_digest)
+{
+    struct upload *u = add(set, source);
+
+    u->blob = (struct put_blob){.transient = true, .stack = arena_bytes(&u->mem, stack)};
+    if (open_source(u) != KITH_DONE || find_digest(u) != KITH_DONE)
+        return KITH_FAILED;
+    *ret_digest = u->blob.digest;
+    return KITH_DONE;
+}
+
+/* ---- sending it ---- */
+
+struct sending {
+    struct connection *conn;
+    const struct upload *upload;
+    struct put_blob blob;
+    kith_time told_us;
+};
+
+static int changed(const struct upload *u)
+{
+    return kith_failed("%s changed while it was read: stop what writes to it, and try again",
+                       u->path);
+}
+
+static int send_part(void *arg, struct bytes part)
+{
+    struct sending *s = arg;
+    struct arena *kept = s->conn->mem; /* millions of responses would pile up in it */
+    struct arena responses = {0};
+    int status = KITH_DONE;
+
+    if (part.len > s->blob.size - s->blob.offset)
+        return changed(s->upload);
+    s->blob.data = part;
+    s->conn->mem = &responses;
+    (void)connection_request_long(s->conn, WIRE_PUT_BLOB, &s->blob, WIRE_DONE, PART_TIMEOUT_MS,
+                                  &status);
+    arena_deinit(&responses);
+    s->conn->mem = kept;
+    s->blob.offset += part.len;
+    if (status == KITH_DONE && clock_now_us() >= s->told_us + PROGRESS_US) {
+        s->told_us = clock_now_us();
+        kith_tell("uploading %s: %llu of %llu MiB", s->upload->path,
+                  (unsigned long long)(s->blob.offset >> 20),
+                  (unsigned long long)(s->blob.size >> 20));
+    }
+    return status;
+}
+
+static const struct blob_copies *ask_copies(struct connection *conn, const struct upload *u,
+                                            int *ret_status)
+{
+    return connection_request(conn, WIRE_GET_BLOB, &(struct get_blob){.digest = u->blob.digest},
+                              WIRE_BLOB_COPIES, ret_status);
+}
+
+static void keep_seed(struct connection *conn, struct upload *u, bool can_sync)
+{
+    struct ask a = connection_try(conn, WIRE_GET_VOLUMES,
+                                  &(struct get_volumes){.name = u->seeds->volume}, ASK_TIMEOUT_MS);
+    const struct volume_list *list =
+        a.result == KITH_CLIENT_OK && a.kind == WIRE_VOLUME_LIST ? a.answer : NULL;
+
+    if (!list || !list->volumes_n ||
+        list->volumes->state == VOLUME_STATE_CREATING) /* which may have lost its seed */
+        return;
+    if (u->marked) {
+        if (find_packed(u))
+            return;
+        u->syncs = arena_bytes(&u->mem, u->seeds->volume);
+        kith_tell("note: --sync copies %s into the volume " BYTES_FMT
+                  ", and replaces files with the same paths; that restarts no service",
+                  u->path, BYTES_ARG(u->syncs));
+        return;
+    }
+    u->needless = true;
+    u->seeds->seed = arena_bytes(&u->mem, list->volumes->seed);
+    if (!bytes_equal(u->seeds->seed, u->blob.digest) && !find_packed(u))
+        kith_tell(
+            "warning: changes in %s are NOT deployed, because it only fills the volume " BYTES_FMT
+            " once. %s, or mount it read-only to ship it with each version",
+            u->path, BYTES_ARG(u->seeds->volume),
+            can_sync ? "Copy them with --sync PATH" : "Copy them with `kith cp`");
+}
+
+int upload_mark_sync(struct upload_set *set, const char *path)
+{
+    const char *around = NULL;
+    char real[PATH_MAX];
+    bool found = false;
+
+    if (!realpath(path, real))
+        return kith_failed("--sync %s: %s", path, strerror(errno));
+    for (struct upload *u = set->first; u; u = u->next) {
+        size_t len = strlen(u->path);
+
+        if (!u->seeds || strncmp(real, u->path, len) != 0)
+            continue;
+        if (real[len] == '/')
+            around = u->path;
+        else if (!real[len])
+            found = u->marked = true;
+    }
+    if (found)
+        return KITH_DONE;
+    if (around)
+        return kith_failed("--sync %s: a volume is synced as a whole: name %s", path, around);
+    return kith_failed("--sync %s: no service mounts this directory writable, so it has no volume",
+                       path);
+}
+
+int upload_sync(const struct upload_set *set,
+                int (*sync)(void *user, struct bytes volume, struct bytes digest), void *user)
+{
+    int status = KITH_DONE;
+
+    for (const struct upload *u = set->first; u && status == KITH_DONE; u = u->next)
+        status = u->syncs.len ? sync(user, u->syncs, u->blob.digest) : KITH_DONE;
+    return status;
+}
+
+void upload_keep_seeds(struct upload_set *set, struct connection *conn)
+{
+    for (struct upload *u = set->first; u; u = u->next) {
+        if (u->seeds)
+            keep_seed(conn, u, set->can_sync);
+        u->seeds = NULL;
+    }
+}
+
+static int send_missing(struct connection *conn, struct upload *u)
+{
+    struct sending s = {conn, u, u->blob, clock_now_us()};
+    int status = KITH_DONE;
+    const struct blob_copies *is = ask_copies(conn, u, &status);
+
+    if (!is || (is->copies && (is->durable || u->blob.transient)) || u->needless)
+        return status;
+    status = read_archive(u, send_part, &s);
+    return status == KITH_DONE && s.blob.offset != s.blob.size ? changed(u) : status;
+}
+
+/* Otherwise the loss of one host just after a deploy would take the files with it. */
+static int await_copies(struct connection *conn, const struct upload *u, kith_time until_us)
+{
+    int status = KITH_DONE;
+    const struct blob_copies *is;
+
+    for (useconds_t pause_us = 10000;
+         (is = ask_copies(conn, u, &status)) && is->copies < is->wanted;
+         pause_us += pause_us < 300000 ? 10000 : 0) {
+        if (clock_now_us() >= until_us) {
+            kith_tell("warning: only one host has %s so far, so " BYTES_FMT
+                      " cannot fail over yet; is rsync installed on all hosts?",
+                      u->path, BYTES_ARG(u->blob.service));
+            break;
+        }
+        usleep(pause_us);
+    }
+    return status;
+}
+
+int upload_finish(struct upload_set *set, struct connection *conn)
+{
+    int status = KITH_DONE;
+
+    upload_keep_seeds(set, conn);
+    for (struct upload *u = set->first; u && status == KITH_DONE; u = u->next)
+        status = send_missing(conn, u);
+    kith_time until_us =
+        clock_now_us() + connection_timeout_ms(conn, COPIES_TIMEOUT_MS) * KITH_MS / 2;
+
+    for (struct upload *u = set->first; u && status == KITH_DONE; u = u->next)
+        status = u->blob.transient ? KITH_DONE : await_copies(conn, u, until_us);
+    return status;
+}

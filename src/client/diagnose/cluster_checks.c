@@ -1,0 +1,255 @@
+#include "client/diagnose/cluster_checks.h"
+
+#include "core/wire/gen/alert.h"
+#include "core/wire/gen/backup.h"
+#include "core/wire/gen/https.h"
+#include "core/wire/gen/telemetry.h"
+#include "core/wire/gen/volume.h"
+
+#define EXPORT_GRACE_MS 60000 /* a receiver that restarts is back sooner */
+
+static void check_host(struct findings *f, const struct member_info *m)
+{
+    if (m->state == MEMBER_STATE_DEAD && m->back_ms)
+        findings_add(f, FINDING_WARNING, "hosts",
+                     "Its daemon is expected back. Its instances keep running.",
+                     BYTES_FMT " is restarting", BYTES_ARG(m->name));
+    else if (m->state != MEMBER_STATE_ALIVE)
+        findings_add(f, m->state == MEMBER_STATE_DEAD ? FINDING_FAILED : FINDING_WARNING, "hosts",
+                     FINDINGS_ADVICE(f,
+                                     "Check it with `kith probe " BYTES_FMT
+                                     "`. If it is permanently lost, run `kith forget " BYTES_FMT
+                                     "`.",
+                                     BYTES_ARG(m->addr), BYTES_ARG(m->name)),
+                     BYTES_FMT " is %s", BYTES_ARG(m->name), member_state_name(m->state));
+    else if (m->clock_off_ms)
+        findings_add(f, FINDING_FAILED, "hosts", "Run `kith doctor` there, and turn NTP on.",
+                     "the clock of " BYTES_FMT " differs by %lld s", BYTES_ARG(m->name),
+                     (long long)(m->clock_off_ms / 1000));
+    else if (m->drained)
+        findings_add(
+            f, FINDING_WARNING, "hosts",
+            FINDINGS_ADVICE(f, "`kith undrain " BYTES_FMT "` uses it again.", BYTES_ARG(m->name)),
+            BYTES_FMT " is drained", BYTES_ARG(m->name));
+}
+
+static void check_hosts(struct findings *f, const void *response, int64_t now_ms)
+{
+    (void)now_ms;
+    const struct member_list *all = response;
+    uint32_t alive = 0, known = 0, voters = 0, live_voters = 0;
+
+    for (const struct member_info *m = all->members; m < all->members + all->members_n; m++) {
+        voters += m->votes;
+        live_voters += m->votes && m->state == MEMBER_STATE_ALIVE;
+        if (m->state == MEMBER_STATE_LEFT)
+            continue;
+        known++;
+        alive += m->state == MEMBER_STATE_ALIVE;
+        check_host(f, m);
+    }
+    if (all->members_n == 0) {
+        findings_add(f, FINDING_FAILED, "hosts",
+                     "Check its token and seeds. The log of kithd names the cause.",
+                     "this host has not joined a cluster");
+        return;
+    }
+    if (alive == known)
+        findings_add(f, FINDING_OK, "hosts", NULL, "%u of %u alive", alive, known);
+    if (2 * live_voters > voters)
+        findings_add(f, FINDING_OK, "quorum", NULL, "%u of %u voters alive", live_voters, voters);
+    else if (voters)
+        findings_add(
+            f, FINDING_FAILED, "quorum",
+            "Bring the missing hosts back. If they are permanently lost, see `kith voters reset`.",
+            "only %u of %u voters are alive, so locks, jobs and failovers are blocked", live_voters,
+            voters);
+    else
+        findings_add(f, FINDING_WARNING, "quorum", "Try again in a few seconds.",
+                     "no voters are known yet");
+}
+
+static void check_services(struct findings *f, const void *response, int64_t now_ms)
+{
+    (void)now_ms;
+    const struct services *all = response;
+    uint32_t before = f->failures, stopped = 0;
+
+    for (uint32_t i = 0; i < all->services_n; i++) {
+        const struct service_info *s = &all->services[i];
+
+        stopped += s->desired == DESIRED_STOPPED;
+        if (s->problem.len && s->desired != DESIRED_STOPPED && !s->runs_in.len)
+            findings_add(
+                f, FINDING_FAILED, "services",
+                FINDINGS_ADVICE(f, "See `kith why " BYTES_FMT "` and `kith logs " BYTES_FMT "`.",
+                                BYTES_ARG(s->name), BYTES_ARG(s->name)),
+                BYTES_FMT " has %u of %u healthy: " BYTES_FMT, BYTES_ARG(s->name), s->healthy,
+                s->count, BYTES_ARG(s->problem));
+    }
+    if (f->failures == before)
+        findings_add(f, FINDING_OK, "services", NULL, "%u without problems, %u stopped",
+                     all->services_n - stopped, stopped);
+}
+
+static void check_volumes(struct findings *f, const void *response, int64_t now_ms)
+{
+    (void)now_ms;
+    const struct volume_list *all = response;
+    uint32_t before = f->failures, unprotected = 0;
+
+    for (uint32_t i = 0; i < all->volumes_n; i++) {
+        const struct volume_info *v = &all->volumes[i];
+
+        if (!v->services_n)
+            continue;
+        unprotected += !v->copies_wanted && !v->backup_ms;
+        if (v->problem.len)
+            findings_add(f, FINDING_FAILED, "volumes", "See `kith volumes`.",
+                         BYTES_FMT ": " BYTES_FMT, BYTES_ARG(v->name), BYTES_ARG(v->problem));
+        else if (v->host_state != MEMBER_STATE_ALIVE)
+            findings_add(f, FINDING_FAILED, "volumes",
+                         "Bring the host back, or see `kith volume move --help`.",
+                         BYTES_FMT " is on " BYTES_FMT ", which is %s", BYTES_ARG(v->name),
+                         BYTES_ARG(v->host), member_state_name(v->host_state));
+    }
+    if (unprotected)
+        findings_add(
+            f, FINDING_WARNING, "volumes",
+            "`kith exposure` lists them. Add `backup` or `data: {copies: 1}` to their services.",
+            "%u without a backup or a standby copy", unprotected);
+    else if (all->volumes_n && f->failures == before)
+        findings_add(f, FINDING_OK, "volumes", NULL, "%u without problems", all->volumes_n);
+}
+
+static void check_backups(struct findings *f, const void *response, int64_t now_ms)
+{
+    (void)now_ms;
+    const struct backup_list *all = response;
+    uint32_t current = 0;
+
+    for (uint32_t i = 0; i < all->backups_n; i++) {
+        const struct backup_info *b = &all->backups[i];
+        bool failed = b->state == BACKUP_STATE_FAILED || b->state == BACKUP_STATE_OVERDUE ||
+                      b->state == BACKUP_STATE_UNAVAILABLE;
+
+        current += !failed && b->saved_ms;
+        if (failed || !b->saved_ms)
+            findings_add(f, failed ? FINDING_FAILED : FINDING_WARNING, "backups",
+                         FINDINGS_ADVICE(f, "See `kith backups " BYTES_FMT " -o wide`.",
+                                         BYTES_ARG(b->service)),
+                         BYTES_FMT "/" BYTES_FMT ": %s%s" BYTES_FMT, BYTES_ARG(b->service),
+                         BYTES_ARG(b->slot), failed ? backup_state_name(b->state) : "no backup yet",
+                         b->message.len ? ": " : "", BYTES_ARG(b->message));
+    }
+    if (current && current == all->backups_n)
+        findings_add(f, FINDING_OK, "backups", NULL, "%u up to date", current);
+}
+
+static void check_certificates(struct findings *f, const void *response, int64_t now_ms)
+{
+    (void)now_ms;
+    const struct certificate_list *all = response;
+    uint32_t valid = 0;
+
+    for (uint32_t i = 0; i < all->certificates_n; i++) {
+        const struct certificate_info *c = &all->certificates[i];
+        bool failed = bytes_equal_str(c->state, "failing") || bytes_equal_str(c->state, "expired");
+
+        if (bytes_equal_str(c->state, "valid"))
+            valid++;
+        else
+            findings_add(f, failed ? FINDING_FAILED : FINDING_WARNING, "certificates",
+                         "See `kith certs`.", BYTES_FMT ": " BYTES_FMT "%s" BYTES_FMT,
+                         BYTES_ARG(c->name), BYTES_ARG(c->state), c->message.len ? ": " : "",
+                         BYTES_ARG(c->message));
+    }
+    if (valid && valid == all->certificates_n)
+        findings_add(f, FINDING_OK, "certificates", NULL, "%u valid", valid);
+}
+
+static void check_telemetry(struct findings *f, const void *response, int64_t now_ms)
+{
+    const struct telemetry_info *all = response;
+    uint32_t before = f->failures + f->warnings;
+
+    for (uint32_t i = 0; i < all->exports_n; i++) {
+        const struct export_info *e = &all->exports[i];
+
+        if (e->failing_ms)
+            findings_add(
+                f, now_ms - e->failing_ms > EXPORT_GRACE_MS ? FINDING_FAILED : FINDING_WARNING,
+                "telemetry", "Check the receiver, and see `kith telemetry`.",
+                "%s fails on " BYTES_FMT ": " BYTES_FMT, telemetry_sink_name(e->sink),
+                BYTES_ARG(e->host), BYTES_ARG(e->error));
+        else if (!e->reported_ms)
+            findings_add(f, FINDING_WARNING, "telemetry",
+                         "A host with an older version exports nothing until it is upgraded.",
+                         BYTES_FMT " has not reported on %s", BYTES_ARG(e->host),
+                         telemetry_sink_name(e->sink));
+    }
+    if (f->failures + f->warnings == before)
+        findings_add(f, FINDING_OK, "telemetry", NULL, "no export is failing");
+}
+
+static void check_alerts(struct findings *f, const void *response, int64_t now_ms)
+{
+    (void)now_ms;
+    const struct alert_list *all = response;
+
+    for (uint32_t i = 0; i < all->alerts_n; i++) {
+        const struct alert_info *a = &all->alerts[i];
+        bool critical = a->severity == ALERT_SEVERITY_CRITICAL && !a->silenced_ms;
+
+        findings_add(f, critical ? FINDING_FAILED : FINDING_WARNING, "alerts",
+                     arena_str(&f->mem, a->advice), BYTES_FMT "%s: " BYTES_FMT, BYTES_ARG(a->rule),
+                     a->silenced_ms ? " (silenced)" : "", BYTES_ARG(a->text));
+    }
+    if (all->more)
+        findings_add(f, FINDING_WARNING, "alerts", NULL, "%u more are firing", all->more);
+    else if (!all->alerts_n)
+        findings_add(f, FINDING_OK, "alerts", NULL, "none firing");
+}
+
+static const struct get_members members_request = {.all = true};
+static const struct get_services services_request;
+static const struct get_volumes volumes_request;
+static const struct get_backups backups_request;
+static const struct get_certificates certificates_request;
+static const struct get_telemetry telemetry_request;
+static const struct get_alerts alerts_request;
+
+const struct cluster_check cluster_checks[] = {
+    {"hosts", WIRE_GET_MEMBERS, WIRE_MEMBER_LIST, &members_request, check_hosts, NULL},
+    {"services", WIRE_GET_SERVICES, WIRE_SERVICES, &services_request, check_services, NULL},
+    {"volumes", WIRE_GET_VOLUMES, WIRE_VOLUME_LIST, &volumes_request, check_volumes, NULL},
+    {"backups", WIRE_GET_BACKUPS, WIRE_BACKUP_LIST, &backups_request, check_backups, NULL},
+    {"certificates", WIRE_GET_CERTIFICATES, WIRE_CERTIFICATE_LIST, &certificates_request,
+     check_certificates, NULL},
+    {"telemetry", WIRE_GET_TELEMETRY, WIRE_TELEMETRY_INFO, &telemetry_request, check_telemetry,
+     "telemetry.sinks"},
+    {"alerts", WIRE_GET_ALERTS, WIRE_ALERT_LIST, &alerts_request, check_alerts, NULL},
+};
+const size_t cluster_checks_n = sizeof(cluster_checks) / sizeof(*cluster_checks);
+
+bool cluster_check_is_supported(const struct cluster_check *check, const struct info *daemon)
+{
+    for (uint32_t i = 0; check->required_counter && i < daemon->counters_n; i++) {
+        if (bytes_equal_str(daemon->counters[i].name, check->required_counter))
+            return true;
+    }
+    return !check->required_counter;
+}
+
+void cluster_check_failed(struct findings *f, const struct cluster_check *check,
+                          const struct failed *refusal)
+{
+    if (refusal && refusal->code == FAIL_CODE_NOT_ALLOWED)
+        findings_add(f, FINDING_SKIPPED, check->name, NULL,
+                     "you lack the permission to check this");
+    else
+        findings_add(f, FINDING_FAILED, check->name,
+                     "Try another host with -a. A host with an older version may need an upgrade.",
+                     "could not be checked: " BYTES_FMT,
+                     BYTES_ARG(refusal ? refusal->text : bytes_str("the host has not responded")));
+}

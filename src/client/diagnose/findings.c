@@ -1,0 +1,82 @@
+#include "client/diagnose/findings.h"
+
+#include "core/wire/text.h"
+#include "formats/view/safe.h"
+#include "formats/view/view_yaml.h"
+#include "lib/base/mem.h"
+
+#include <stdarg.h>
+
+#define LEVEL_WIDTH 9
+#define CHECK_WIDTH 14
+
+static const char *const levels[] = {[FINDING_OK] = "ok",
+                                     [FINDING_SKIPPED] = "skipped",
+                                     [FINDING_WARNING] = "warning",
+                                     [FINDING_FAILED] = "failed"};
+
+void findings_deinit(struct findings *f)
+{
+    mem_free(f->items);
+    arena_deinit(&f->mem);
+}
+
+static struct bytes copy_text(struct findings *f, struct bytes text)
+{
+    return wire_text_make(&f->mem, text, 3 * text.len);
+}
+
+void findings_add(struct findings *f, enum finding_level level, const char *check,
+                  const char *advice, const char *format, ...)
+{
+    struct buf text = {0};
+    va_list args;
+
+    va_start(args, format);
+    buf_vprintf(&text, format, args);
+    va_end(args);
+    f->items = mem_grow(f->items, f->count + 1, sizeof(*f->items));
+    f->items[f->count++] =
+        (struct finding){.level = level,
+                         .check = check,
+                         .text = copy_text(f, buf_bytes(&text)),
+                         .advice = copy_text(f, bytes_str(advice ? advice : ""))};
+    f->warnings += level == FINDING_WARNING;
+    f->failures += level == FINDING_FAILED;
+    buf_deinit(&text);
+}
+
+void findings_print(struct buf *out, const struct findings *f)
+{
+    for (uint32_t i = 0; i < f->count; i++) {
+        const struct finding *one = &f->items[i];
+
+        buf_printf(out, "%-*s%-*s", LEVEL_WIDTH, levels[one->level], CHECK_WIDTH, one->check);
+        safe_line(out, one->text);
+        if (one->advice.len) {
+            buf_printf(out, "\n%*s", LEVEL_WIDTH + CHECK_WIDTH, "");
+            safe_line(out, one->advice);
+        }
+        buf_byte(out, '\n');
+    }
+    if (f->failures || f->warnings)
+        buf_printf(out, "\n%u problem%s, %u warning%s.\n", f->failures, f->failures == 1 ? "" : "s",
+                   f->warnings, f->warnings == 1 ? "" : "s");
+    else
+        buf_str(out, "\nNo problems found.\n");
+}
+
+json_t *findings_json(const struct findings *f)
+{
+    json_t *checks = json_array();
+
+    for (uint32_t i = 0; i < f->count; i++) {
+        const struct finding *one = &f->items[i];
+
+        json_array_append_new(checks,
+                              json_pack("{s:s, s:s, s:o, s:o}", "check", one->check, "result",
+                                        levels[one->level], "text", view_json_text(one->text),
+                                        "advice", view_json_text(one->advice)));
+    }
+    return json_pack("{s:b, s:o}", "ok", !f->failures, "checks", checks);
+}

@@ -1,0 +1,296 @@
+#include "client/diagnose/host_checks.h"
+
+#include "lib/base/default_ports.h"
+#include "lib/os/clock.h"
+#include "lib/os/file.h"
+#include "lib/os/tcp.h"
+
+#include <errno.h>
+#include <linux/magic.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/statfs.h>
+#include <sys/timex.h>
+#include <sys/utsname.h>
+#include <unistd.h>
+
+#define DATA_DIRECTORY "/var/lib/kith"
+#define DEFAULT_SOCKET "/run/kith/kithd.sock"
+#define CONNECT_MS     2000
+#define HOSTS_MAX      32 /* that are connected to */
+#define DISK_FAILED    (UINT64_C(512) << 20)
+#define DISK_WARNING   10 /* percent */
+
+static const unsigned peer_ports[] = {0, 1, PORT_OFFSET(PORT_CLIENT)}; /* above the base */
+#define PEER_PORTS (sizeof(peer_ports) / sizeof(*peer_ports))
+
+/* ---- the system ---- */
+
+const char *host_checks_find_program(const char *name, struct arena *mem)
+{
+    const char *path = getenv("PATH");
+    const char *rest = arena_printf(mem, "%s:/usr/local/sbin:/usr/sbin:/sbin", path ? path : "");
+
+    for (size_t len; *rest; rest += len + (rest[len] == ':')) {
+        len = strcspn(rest, ":");
+        const char *file = arena_printf(mem, "%.*s/%s", (int)len, rest, name);
+
+        if (len && access(file, X_OK) == 0)
+            return file;
+    }
+    return NULL;
+}
+
+void host_check_programs(struct findings *f)
+{
+    static const struct {
+        const char *program, *package, *feature;
+    } all[] = {{"runc", "runc", "containers"},
+               {"skopeo", "skopeo", "pulling images"},
+               {"umoci", "umoci", "unpacking images"},
+               {"nft", "nftables", "private networks and published ports"},
+               {"haproxy", "haproxy", "the ingress and the service mesh"},
+               {"lego", "lego", "automatic certificates"},
+               {"rsync", "rsync", "moving data, standby copies and backups"},
+               {"restic", "restic", "backups"},
+               {"mkfs.btrfs", "btrfs-progs", "fast standby copies and snapshots"}};
+    uint32_t before = f->warnings;
+
+    for (size_t i = 0; i < sizeof(all) / sizeof(*all); i++) {
+        if (!host_checks_find_program(all[i].program, &f->mem))
+            findings_add(f, FINDING_WARNING, "programs",
+                         FINDINGS_ADVICE(f, "Run `apt install %s`.", all[i].package),
+                         "%s is missing, which is needed for %s", all[i].program, all[i].feature);
+    }
+    if (f->warnings == before)
+        findings_add(f, FINDING_OK, "programs", NULL, "all are installed");
+}
+
+static bool has_module(struct findings *f, const char *name)
+{
+    struct buf list = {0};
+    struct utsname system;
+    bool found = access(arena_printf(&f->mem, "/sys/module/%s", name), F_OK) == 0;
+
+    if (!found && uname(&system) == 0 &&
+        file_read(&list, arena_printf(&f->mem, "/lib/modules/%s/modules.dep", system.release),
+                  16 << 20) == 0)
+        found = strstr(buf_cstr(&list), arena_printf(&f->mem, "/%s.ko", name));
+    buf_deinit(&list);
+    return found;
+}
+
+void host_check_kernel(struct findings *f)
+{
+    uint32_t before = f->warnings;
+
+    if (access("/sys/fs/cgroup/cgroup.controllers", F_OK) != 0 &&
+        access("/sys/fs/cgroup/memory", F_OK) != 0)
+        findings_add(f, FINDING_WARNING, "kernel", "Mount cgroup2 at /sys/fs/cgroup.",
+                     "cgroups are missing, which are needed for containers and resource limits");
+    else if (access("/sys/fs/cgroup/cgroup.controllers", F_OK) != 0)
+        findings_add(f, FINDING_WARNING, "kernel", "Boot with systemd.unified_cgroup_hierarchy=1.",
+                     "cgroups v2 are missing, which are needed to isolate the services of teams");
+    if (!has_module(f, "wireguard") && !host_checks_find_program("wireguard-go", &f->mem))
+        findings_add(f, FINDING_WARNING, "kernel", "Run `apt install wireguard-go`.",
+                     "WireGuard is missing, which is needed for private networks across hosts");
+    if ((access("/sys/fs/btrfs", F_OK) != 0 && !has_module(f, "btrfs")) ||
+        (access("/dev/loop-control", F_OK) != 0 && !has_module(f, "loop")))
+        findings_add(f, FINDING_WARNING, "kernel", NULL,
+                     "btrfs or loop devices are missing, which are needed for fast standby copies");
+    if (f->warnings == before)
+        findings_add(f, FINDING_OK, "kernel", NULL, "it has all that Kith uses");
+}
+
+void host_check_clock(struct findings *f, const struct info *daemon)
+{
+    static const char advice[] = "Run `timedatectl set-ntp true`, or install chrony.";
+    struct timex clock = {0};
+
+    if (daemon && daemon->clock_off_ms)
+        findings_add(f, FINDING_FAILED, "clock", advice,
+                     "it differs from the other hosts by %lld s",
+                     (long long)(daemon->clock_off_ms / 1000));
+    else if (adjtimex(&clock) < 0 || (clock.status & STA_UNSYNC))
+        findings_add(f, FINDING_WARNING, "clock", advice, "it is not synchronized");
+    else
+        findings_add(f, FINDING_OK, "clock", NULL, "it is synchronized");
+}
+
+void host_check_disk(struct findings *f, const char *data_directory)
+{
+    char *path = arena_printf(&f->mem, "%s", data_directory), *slash;
+    struct statfs fs;
+
+    while (statfs(path, &fs) != 0) { /* kithd creates what is missing */
+        if (errno != ENOENT || !(slash = strrchr(path, '/')) || strcmp(path, "/") == 0) {
+            findings_add(f, FINDING_FAILED, "disk", "Correct `data` in the configuration.",
+                         "cannot use %s: %s", data_directory, strerror(errno));
+            return;
+        }
+        slash[slash == path] = '\0';
+    }
+    uint64_t left = (uint64_t)fs.f_bavail * (uint64_t)fs.f_bsize;
+    bool local = fs.f_type != NFS_SUPER_MAGIC && fs.f_type != TMPFS_MAGIC;
+    enum finding_level level = left < DISK_FAILED                               ? FINDING_FAILED
+                               : fs.f_bavail * 100 < fs.f_blocks * DISK_WARNING ? FINDING_WARNING
+                                                                                : FINDING_OK;
+
+    findings_add(
+        f, level, "disk",
+        level == FINDING_OK ? NULL : "Free some space; `kith images prune` removes unused images.",
+        "%s has %llu MiB free", data_directory, (unsigned long long)(left >> 20));
+    if (!local)
+        findings_add(f, FINDING_FAILED, "disk", "Set `data` to a directory on a local disk.",
+                     "%s is on %s", data_directory, fs.f_type == TMPFS_MAGIC ? "tmpfs" : "NFS");
+}
+
+/* ---- the network ---- */
+
+static unsigned port_base_of(const struct config *config)
+{
+    return config->port_base ? config->port_base : PORT_BASE;
+}
+
+void host_check_ports(struct findings *f, const struct config *config)
+{
+    unsigned port_base = port_base_of(config);
+    struct bytes bind = config->binds_n ? config->binds[0] : bytes_str("");
+    struct bytes address =
+        bind.len && !memchr(bind.data, '/', bind.len) ? bind : bytes_str("0.0.0.0");
+    uint32_t before = f->failures;
+
+    for (size_t i = 0; i < PEER_PORTS; i++) {
+        unsigned port = port_base + peer_ports[i];
+
+        if (tcp_try_port(address, (uint16_t)port) == 0)
+            continue;
+        const char *why = strerror(errno);
+
+        findings_add(f, FINDING_FAILED, "ports",
+                     "`ss -ltnp` shows what has it. The keys `bind` and `port-base` choose others.",
+                     "cannot listen on " BYTES_FMT ":%u: %s", BYTES_ARG(address), port, why);
+    }
+    if (f->failures == before)
+        findings_add(f, FINDING_OK, "ports", NULL, "TCP %u, %u and %u are free", port_base,
+                     port_base + 1, port_base + PORT_OFFSET(PORT_CLIENT));
+}
+
+struct attempt {
+    const struct member_info *host;
+    unsigned port;
+    int fd, error;
+};
+
+/* False: the host has no literal TCP address. */
+static bool begin_attempt(struct attempt *ret, const struct member_info *m, unsigned offset,
+                          struct arena *mem)
+{
+    char *host = arena_str(mem, m->addr), *colon = strrchr(host, ':');
+    unsigned long port = colon ? strtoul(colon + 1, NULL, 10) : 0;
+
+    if (port <= PORT_OFFSET(PORT_CLIENT) || port > UINT16_MAX || strchr(host, '/'))
+        return false;
+    colon[*host == '[' ? -1 : 0] = '\0';
+    *ret = (struct attempt){.host = m, .port = (unsigned)port - PORT_OFFSET(PORT_CLIENT) + offset};
+    ret->fd = tcp_connect(bytes_str(host + (*host == '[')), (uint16_t)ret->port, &ret->error);
+    return true;
+}
+
+static void finish_attempt(struct findings *f, struct attempt *a, kith_time until_us)
+{
+    kith_time left_us = until_us - clock_now_us();
+
+    if (a->fd >= 0) {
+        struct pollfd wait = {.fd = a->fd, .events = POLLOUT};
+
+        a->error = poll(&wait, 1, left_us > 0 ? (int)(left_us / KITH_MS) : 0) == 1
+                       ? tcp_result(a->fd)
+                       : ETIMEDOUT;
+        close(a->fd);
+    }
+    if (a->error)
+        findings_add(f, FINDING_FAILED, "peers",
+                     a->error == ECONNREFUSED ? "Check that kithd runs there."
+                                              : "Open that TCP port between all hosts.",
+                     "cannot connect to port %u of " BYTES_FMT ": %s", a->port,
+                     BYTES_ARG(a->host->name), strerror(a->error));
+}
+
+void host_check_peers(struct findings *f, const struct member_list *members,
+                      const struct ulid *self)
+{
+    struct attempt attempts[HOSTS_MAX * PEER_PORTS];
+    uint32_t before = f->failures;
+    size_t n = 0;
+
+    if (!members) {
+        findings_add(f, FINDING_SKIPPED, "peers", NULL, "kithd has not listed the hosts");
+        return;
+    }
+    for (uint32_t i = 0; i < members->members_n && n < HOSTS_MAX * PEER_PORTS; i++) {
+        for (size_t k = 0; k < PEER_PORTS && !ulid_equal(&members->members[i].id, self); k++)
+            n += begin_attempt(&attempts[n], &members->members[i], peer_ports[k], &f->mem);
+    }
+    kith_time until_us = clock_now_us() + CONNECT_MS * KITH_MS;
+
+    for (size_t i = 0; i < n; i++)
+        finish_attempt(f, &attempts[i], until_us);
+    if (f->failures == before)
+        findings_add(f, FINDING_OK, "peers", NULL,
+                     "the TCP ports of %zu of the %u other hosts were tried, and are reachable",
+                     n / PEER_PORTS, members->members_n - (members->members_n > 0));
+}
+
+void host_check_firewall(struct findings *f, const struct config *config, const char *chains)
+{
+    unsigned port_base = port_base_of(config);
+    bool drops = false;
+
+    if (!chains) {
+        findings_add(f, FINDING_SKIPPED, "firewall", NULL, "it needs root and nft");
+        return;
+    }
+    for (const char *at = chains; (at = strstr(at, "hook input")) != NULL; at++)
+        drops |= memmem(at, strcspn(at, "\n"), "policy drop", strlen("policy drop")) != NULL;
+    if (drops)
+        findings_add(f, FINDING_WARNING, "firewall",
+                     FINDINGS_ADVICE(
+                         f,
+                         "Allow TCP %u, %u and %u and UDP %u from the other hosts. `kith doctor` "
+                         "on one of them tests the TCP ports.",
+                         port_base, port_base + 1, port_base + PORT_OFFSET(PORT_CLIENT),
+                         config->network_port ? config->network_port : PORT_WIREGUARD),
+                     "it drops incoming packets by default");
+    else
+        findings_add(f, FINDING_OK, "firewall", NULL, "it accepts incoming packets by default");
+}
+
+/* ---- the daemon ---- */
+
+const char *host_checks_data_directory(const struct config *config, struct arena *mem)
+{
+    return config->data.len ? arena_str(mem, config->data) : DATA_DIRECTORY;
+}
+
+const char *host_checks_socket(const char *data_directory, struct arena *mem)
+{
+    return strcmp(data_directory, DATA_DIRECTORY) == 0
+               ? DEFAULT_SOCKET
+               : arena_printf(mem, "%s/kithd.sock", data_directory);
+}
+
+void host_check_daemon(struct findings *f, const struct info *daemon, const char *socket)
+{
+    if (daemon)
+        findings_add(f, FINDING_OK, "daemon", NULL,
+                     "kithd " BYTES_FMT " runs as " BYTES_FMT ", and sees %u of %u hosts alive",
+                     BYTES_ARG(daemon->version), BYTES_ARG(daemon->name), daemon->members_alive,
+                     daemon->members_known);
+    else
+        findings_add(f, FINDING_WARNING, "daemon",
+                     "See `systemctl status kithd`. `kith setup` sets a new host up.",
+                     "kithd does not respond at %s%s", socket,
+                     geteuid() ? "; run this as root" : "");
+}

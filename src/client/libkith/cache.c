@@ -1,0 +1,368 @@
+/*
+ * include/kith/cache.h. All that goes to redis goes over one connection, under a lock, and what redis says of changed
+ * keys comes between its answers. So a value is put into the first tier before or after it was changed as redis saw
+ * it, never the other way round. While nobody asks redis anything, whoever asks for a value looks at most once a
+ * millisecond whether something was said, and makes sure that a redis that says nothing is still there.
+ * A connection that is lost takes all of the first tier along: nobody would
+ * tell what changes.
+ */
+#include "kith/cache.h"
+
+#include "client/libkith/cache_tier.h"
+#include "client/libkith/resp.h"
+
+#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#define ENTRIES    65536
+#define BYTES      (64u << 20)
+#define TIMEOUT_MS 500
+#define WARM       "kith:warm"
+#define WARM_KEYS  1024
+#define WARM_BYTES 65536 /* of these keys */
+#define WARM_KEY   200   /* longer ones are left out */
+#define LOOK_US    1000
+#define RETRY_US   1000000
+#define NOTE_US    60000000 /* which keys are hot */
+
+enum { ABSENT = -1, LOST = -2 }; /* the connection */
+
+struct kith_cache {
+    struct kith_reader *reader;
+    char *service, *password, *warm;
+    struct tier *tier;
+    pthread_mutex_t lock; /* of what follows, but for what is atomic */
+    struct resp redis;
+    int64_t retry_us, note_us, heard_us;
+    int64_t looked_us; /* atomic */
+    uint64_t here, there, absent;
+    int connected;
+};
+
+static int64_t now_us(void)
+{
+    struct timespec t;
+
+    clock_gettime(CLOCK_MONOTONIC, &t);
+    return t.tv_sec * INT64_C(1000000) + t.tv_nsec / 1000;
+}
+
+/* ---- the connection ---- */
+
+static void forget(void *arg, const char *key, size_t len)
+{
+    struct kith_cache *c = arg;
+
+    if (key)
+        tier_drop(c->tier, tier_hash(c->tier, key, len), key, len);
+    else
+        tier_clear(c->tier);
+}
+
+static bool lost(struct kith_cache *c)
+{
+    resp_close(&c->redis);
+    tier_clear(c->tier);
+    __atomic_store_n(&c->connected, 0, __ATOMIC_RELAXED);
+    return false;
+}
+
+/* An answer as a whole, but of a list only that it came. */
+static bool answer(struct kith_cache *c, struct resp_value *ret)
+{
+    struct resp_value part;
+
+    if (!resp_next(&c->redis, ret))
+        return false;
+    c->heard_us = now_us();
+    for (int64_t left = ret->kind == RESP_LIST ? ret->number : 0; left > 0; left--) {
+        if (!resp_next(&c->redis, &part))
+            return false;
+        left += part.kind == RESP_LIST ? part.number : 0;
+    }
+    return true;
+}
+
+static void say(struct kith_cache *c, size_t n, const char *const *words)
+{
+    const void *all[8];
+    size_t lens[8];
+
+    for (size_t i = 0; i < n; i++) {
+        all[i] = words[i];
+        lens[i] = strlen(words[i]);
+    }
+    resp_add(&c->redis, n, all, lens);
+}
+
+static bool greet(struct kith_cache *c)
+{
+    struct resp_value hello, tracking;
+
+    say(c, c->password ? 5 : 2, (const char *[]){"HELLO", "3", "AUTH", "default", c->password});
+    say(c, 3, (const char *[]){"CLIENT", "TRACKING", "ON"});
+    return resp_send(&c->redis) && answer(c, &hello) && hello.kind != RESP_ERROR &&
+           answer(c, &tracking) && tracking.kind != RESP_ERROR;
+}
+
+/* ---- values ---- */
+
+/* The time first: what is said of a change between the two answers would be heard before the value is here. */
+static void ask(struct kith_cache *c, const void *key, size_t len)
+{
+    resp_add(&c->redis, 2, (const void *[]){"PTTL", key}, (size_t[]){4, len});
+    resp_add(&c->redis, 2, (const void *[]){"GET", key}, (size_t[]){3, len});
+}
+
+/* The answers to ask(). The value's length; ABSENT; LOST. */
+static long take(struct kith_cache *c, const void *key, size_t len, void *out, size_t size)
+{
+    struct resp_value ttl, value;
+
+    if (!answer(c, &ttl) || !answer(c, &value))
+        return LOST;
+    if (value.kind != RESP_BYTES)
+        return ABSENT;
+    memcpy(out, value.bytes, value.len < size ? value.len : size);
+    if (ttl.kind == RESP_NUMBER && ttl.number != -2) /* it came in between: its time is not known */
+        tier_put(c->tier, tier_hash(c->tier, key, len), key, len, value.bytes, value.len,
+                 ttl.number < 0 ? INT64_MAX : now_us() + ttl.number * 1000);
+    return (long)value.len;
+}
+
+/* ---- what is hot ---- */
+
+struct notes {
+    char text[WARM_BYTES]; /* a byte with the length before each key */
+    size_t len;
+};
+
+static void note(void *arg, const void *key, size_t len)
+{
+    struct notes *n = arg;
+
+    if (len > WARM_KEY || n->len + len + 1 > sizeof(n->text))
+        return;
+    n->text[n->len++] = (char)len;
+    memcpy(n->text + n->len, key, len);
+    n->len += len;
+}
+
+static bool leave_notes(struct kith_cache *c)
+{
+    struct notes *n = c->warm ? malloc(sizeof(*n)) : NULL;
+    struct resp_value done;
+    bool ok = true;
+
+    c->note_us = now_us() + NOTE_US;
+    if (!n)
+        return true;
+    n->len = 0;
+    tier_hottest(c->tier, WARM_KEYS, note, n);
+    if (n->len) {
+        resp_add(&c->redis, 3, (const void *[]){"SET", c->warm, n->text},
+                 (size_t[]){3, strlen(c->warm), n->len});
+        ok = resp_send(&c->redis) && answer(c, &done);
+    }
+    free(n);
+    return ok;
+}
+
+/* All that others found hot, at once. */
+static bool warm_up(struct kith_cache *c)
+{
+    struct resp_value found;
+    char none[1];
+
+    if (!c->warm)
+        return true;
+    say(c, 2, (const char *[]){"GET", c->warm});
+    if (!resp_send(&c->redis) || !answer(c, &found))
+        return false;
+    size_t len = found.kind == RESP_BYTES ? found.len : 0;
+    char *text = malloc(len + 1);
+    bool ok = true;
+
+    if (!text)
+        return true;
+    if (len)
+        memcpy(text, found.bytes, len);
+    for (size_t at = 0; at < len && at + 1 + (uint8_t)text[at] <= len; at += 1 + (uint8_t)text[at])
+        ask(c, text + at + 1, (uint8_t)text[at]);
+    ok = resp_send(&c->redis);
+    for (size_t at = 0; ok && at < len && at + 1 + (uint8_t)text[at] <= len;
+         at += 1 + (uint8_t)text[at])
+        ok = take(c, text + at + 1, (uint8_t)text[at], none, 0) != LOST;
+    free(text);
+    return ok;
+}
+
+/* There is a connection, perhaps a new one; else it is tried again later. */
+static bool connected(struct kith_cache *c)
+{
+    struct kith_endpoint e;
+
+    if (c->redis.fd >= 0)
+        return true;
+    if (now_us() < c->retry_us)
+        return false;
+    c->retry_us = now_us() + RETRY_US;
+    if (kith_lookup(c->reader, c->service, NULL, &e, 1, NULL) < 1 ||
+        !resp_open(&c->redis, e.addr, e.port) || !greet(c) || !warm_up(c))
+        return lost(c);
+    c->note_us = now_us() + NOTE_US;
+    __atomic_store_n(&c->connected, 1, __ATOMIC_RELAXED);
+    return true;
+}
+
+/* Across a cut nobody tells of changes either. */
+static bool still_answers(struct kith_cache *c, int64_t now)
+{
+    struct resp_value pong;
+
+    if (now - c->heard_us < c->redis.timeout_ms * INT64_C(1000))
+        return true;
+    say(c, 1, (const char *[]){"PING"});
+    return resp_send(&c->redis) && answer(c, &pong);
+}
+
+/* Whoever holds the lock hears what is said. */
+static void look(struct kith_cache *c, int64_t now)
+{
+    if (now - __atomic_load_n(&c->looked_us, __ATOMIC_RELAXED) < LOOK_US ||
+        pthread_mutex_trylock(&c->lock))
+        return;
+    if (c->redis.fd >= 0 && !(resp_look(&c->redis) && still_answers(c, now)))
+        lost(c);
+    __atomic_store_n(&c->looked_us, now, __ATOMIC_RELAXED);
+    pthread_mutex_unlock(&c->lock);
+}
+
+/* ---- the calls ---- */
+
+static char *copy_text(const char *text)
+{
+    return text && *text ? strdup(text) : NULL;
+}
+
+struct kith_cache *kith_cache_open(struct kith_reader *k, const char *service,
+                                   const struct kith_cache_options *options)
+{
+    struct kith_cache_options o = options ? *options : (struct kith_cache_options){0};
+    struct kith_cache *c = calloc(1, sizeof(*c));
+
+    if (!c)
+        return NULL;
+    *c = (struct kith_cache){
+        .reader = k,
+        .service = strdup(service),
+        .password = copy_text(o.password),
+        .warm = copy_text(o.warm ? o.warm : WARM),
+        .tier = tier_new(o.entries ? o.entries : ENTRIES, o.bytes ? o.bytes : BYTES),
+        .redis = {.fd = -1,
+                  .timeout_ms = o.timeout_ms > 0 ? o.timeout_ms : TIMEOUT_MS,
+                  .changed = forget,
+                  .arg = c}};
+    pthread_mutex_init(&c->lock, NULL);
+    if (!c->service || !c->tier) {
+        kith_cache_close(c);
+        return NULL;
+    }
+    connected(c);
+    return c;
+}
+
+void kith_cache_close(struct kith_cache *c)
+{
+    if (c->redis.fd >= 0)
+        leave_notes(c);
+    resp_free(&c->redis);
+    if (c->tier)
+        tier_free(c->tier);
+    pthread_mutex_destroy(&c->lock);
+    free(c->service);
+    free(c->password);
+    free(c->warm);
+    free(c);
+}
+
+static long fetch(struct kith_cache *c, const void *key, size_t key_len, void *out, size_t size)
+{
+    long ret = ABSENT;
+
+    pthread_mutex_lock(&c->lock);
+    if (connected(c)) {
+        ask(c, key, key_len);
+        ret = resp_send(&c->redis) ? take(c, key, key_len, out, size) : LOST;
+        if (ret != LOST && now_us() > c->note_us && !leave_notes(c))
+            lost(c);
+    }
+    if (ret == LOST) {
+        lost(c);
+        ret = ABSENT;
+    }
+    pthread_mutex_unlock(&c->lock);
+    return ret;
+}
+
+long kith_cache_get(struct kith_cache *c, const void *key, size_t key_len, void *out, size_t size)
+{
+    int64_t now = now_us();
+
+    look(c, now);
+    long ret = tier_get(c->tier, tier_hash(c->tier, key, key_len), key, key_len, out, size, now);
+
+    if (ret >= 0) {
+        __atomic_fetch_add(&c->here, 1, __ATOMIC_RELAXED);
+        return ret;
+    }
+    ret = fetch(c, key, key_len, out, size);
+    __atomic_fetch_add(ret >= 0 ? &c->there : &c->absent, 1, __ATOMIC_RELAXED);
+    return ret;
+}
+
+/* What is changed here leaves the first tier: redis tells of changes only whoever has read a value since. */
+static int change(struct kith_cache *c, size_t n, const void *const *words, const size_t *lens)
+{
+    struct resp_value done = {.kind = RESP_ERROR};
+
+    pthread_mutex_lock(&c->lock);
+    if (connected(c)) {
+        resp_add(&c->redis, n, words, lens);
+        if (!resp_send(&c->redis) || !answer(c, &done)) {
+            done.kind = RESP_ERROR;
+            lost(c);
+        }
+        forget(c, words[1], lens[1]);
+    }
+    pthread_mutex_unlock(&c->lock);
+    return done.kind == RESP_ERROR ? -1 : 0;
+}
+
+int kith_cache_set(struct kith_cache *c, const void *key, size_t key_len, const void *value,
+                   size_t value_len, int64_t ttl_ms)
+{
+    char ttl[24];
+    size_t ttl_len = (size_t)snprintf(ttl, sizeof(ttl), "%lld", (long long)ttl_ms);
+
+    return change(c, ttl_ms > 0 ? 5 : 3, (const void *[]){"SET", key, value, "PX", ttl},
+                  (size_t[]){3, key_len, value_len, 2, ttl_len});
+}
+
+int kith_cache_remove(struct kith_cache *c, const void *key, size_t key_len)
+{
+    return change(c, 2, (const void *[]){"DEL", key}, (size_t[]){3, key_len});
+}
+
+void kith_cache_read(struct kith_cache *c, struct kith_cache_figures *ret)
+{
+    *ret =
+        (struct kith_cache_figures){.here = __atomic_load_n(&c->here, __ATOMIC_RELAXED),
+                                    .there = __atomic_load_n(&c->there, __ATOMIC_RELAXED),
+                                    .absent = __atomic_load_n(&c->absent, __ATOMIC_RELAXED),
+                                    .entries = tier_count(c->tier),
+                                    .connected = __atomic_load_n(&c->connected, __ATOMIC_RELAXED)};
+}

@@ -1,0 +1,354 @@
+#include "client/libkith/cache_tier.h"
+
+#include <pthread.h>
+#include <stdbool.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#define LOCKS       64
+#define LINE        64 /* counters that share a cache line */
+#define ROWS        4  /* counters of a key */
+#define EACH        16 /* counters for an entry */
+#define HALVE_EVERY 4  /* counts, one counter */
+#define COUNT_MAX   255
+#define OVERHEAD    48 /* bytes of an entry beside key and value, the allocator's own included */
+
+struct entry {
+    uint64_t hash;
+    int64_t until_us;
+    uint32_t key_len, value_len;
+    uint8_t bytes[]; /* key, value */
+};
+
+struct set {
+    uint16_t marks[TIER_WAYS]; /* of hashes, so that others' entries need not be looked at */
+    struct entry *entries[TIER_WAYS];
+};
+
+struct tier {
+    struct set *sets;
+    uint64_t sets_n;
+    uint8_t *counters;
+    uint64_t lines_n;
+    uint64_t counts; /* tells which counter is halved next */
+    uint64_t seed;
+    size_t bytes, bytes_max;
+    uint64_t hand; /* the set that is next to make room when there are too many bytes */
+    uint32_t n;
+    pthread_mutex_t locks[LOCKS];
+};
+
+struct tier *tier_new(uint32_t entries, size_t bytes)
+{
+    struct tier *t = calloc(1, sizeof(*t));
+    struct timespec now;
+
+    if (!t)
+        return NULL;
+    t->sets_n = (entries + TIER_WAYS - 1) / TIER_WAYS + !entries;
+    t->lines_n = t->sets_n * TIER_WAYS * EACH / LINE + 1;
+    t->sets = calloc(t->sets_n, sizeof(*t->sets));
+    t->counters = aligned_alloc(LINE, t->lines_n * LINE);
+    t->bytes_max = bytes;
+    clock_gettime(CLOCK_REALTIME, &now);
+    t->seed = (uint64_t)now.tv_nsec * UINT64_C(0x9e3779b97f4a7c15) ^ (uintptr_t)t;
+    for (int i = 0; i < LOCKS; i++)
+        pthread_mutex_init(&t->locks[i], NULL);
+    if (t->counters)
+        memset(t->counters, 0, t->lines_n * LINE);
+    if (t->sets && t->counters)
+        return t;
+    tier_free(t);
+    return NULL;
+}
+
+void tier_free(struct tier *t)
+{
+    if (t->sets)
+        tier_clear(t);
+    for (int i = 0; i < LOCKS; i++)
+        pthread_mutex_destroy(&t->locks[i]);
+    free(t->sets);
+    free(t->counters);
+    free(t);
+}
+
+static uint64_t mix(uint64_t a, uint64_t b)
+{
+    __uint128_t all =
+        (__uint128_t)(a ^ UINT64_C(0x9e3779b97f4a7c15)) * (b ^ UINT64_C(0xbf58476d1ce4e5b9));
+
+    return (uint64_t)all ^ (uint64_t)(all >> 64);
+}
+
+uint64_t tier_hash(const struct tier *t, const void *key, size_t len)
+{
+    const uint8_t *at = key;
+    uint64_t h = t->seed ^ len, word;
+
+    for (; len >= sizeof(word); len -= sizeof(word), at += sizeof(word)) {
+        memcpy(&word, at, sizeof(word));
+        h = mix(h, word);
+    }
+    word = 0;
+    memcpy(&word, at, len);
+    return mix(mix(h, word), t->seed);
+}
+
+/* ---- how often keys are asked for ---- */
+
+static uint8_t *line_of(const struct tier *t, uint64_t hash)
+{
+    return t->counters + mix(hash, 1) % t->lines_n * LINE;
+}
+
+/* Which counters of its line are a key's own: six bits of the hash for each. */
+static unsigned place(uint64_t hash, int row)
+{
+    return (unsigned)(hash >> (40 + 6 * row)) % LINE;
+}
+
+static unsigned estimate(const struct tier *t, uint64_t hash)
+{
+    const uint8_t *line = line_of(t, hash);
+    unsigned ret = COUNT_MAX;
+
+    for (int row = 0; row < ROWS; row++) {
+        unsigned is = __atomic_load_n(&line[place(hash, row)], __ATOMIC_RELAXED);
+
+        ret = is < ret ? is : ret;
+    }
+    return ret;
+}
+
+/* Threads may lose each other's counts: they are estimates. Only the lowest grow, so that others' keys add less. */
+static void count(struct tier *t, uint64_t hash)
+{
+    uint8_t *line = line_of(t, hash);
+    unsigned least = estimate(t, hash);
+    uint64_t turn = __atomic_fetch_add(&t->counts, 1, __ATOMIC_RELAXED);
+
+    for (int row = 0; row < ROWS && least < COUNT_MAX; row++) {
+        uint8_t *at = &line[place(hash, row)];
+
+        if (__atomic_load_n(at, __ATOMIC_RELAXED) == least)
+            __atomic_store_n(at, (uint8_t)(least + 1), __ATOMIC_RELAXED);
+    }
+    if (turn % HALVE_EVERY == 0) {
+        uint8_t *old = &t->counters[turn / HALVE_EVERY % (t->lines_n * LINE)];
+
+        __atomic_store_n(old, __atomic_load_n(old, __ATOMIC_RELAXED) / 2, __ATOMIC_RELAXED);
+    }
+}
+
+/* ---- sets ---- */
+
+static uint16_t mark_of(uint64_t hash)
+{
+    return (uint16_t)hash;
+}
+
+static struct set *lock_set(struct tier *t, uint64_t hash, pthread_mutex_t **ret)
+{
+    uint64_t at = (hash >> 16) % t->sets_n;
+
+    *ret = &t->locks[at % LOCKS];
+    pthread_mutex_lock(*ret);
+    return &t->sets[at];
+}
+
+static size_t cost(const struct entry *e)
+{
+    return OVERHEAD + e->key_len + e->value_len;
+}
+
+static void empty(struct tier *t, struct set *s, int way)
+{
+    struct entry *e = s->entries[way];
+
+    __atomic_fetch_sub(&t->bytes, cost(e), __ATOMIC_RELAXED);
+    __atomic_fetch_sub(&t->n, 1, __ATOMIC_RELAXED);
+    s->entries[way] = NULL;
+    free(e);
+}
+
+static int find(const struct set *s, uint64_t hash, const void *key, size_t len)
+{
+    for (int way = 0; way < TIER_WAYS; way++) {
+        const struct entry *e = s->marks[way] == mark_of(hash) ? s->entries[way] : NULL;
+
+        if (e && e->hash == hash && e->key_len == len && memcmp(e->bytes, key, len) == 0)
+            return way;
+    }
+    return -1;
+}
+
+long tier_get(struct tier *t, uint64_t hash, const void *key, size_t len, void *out, size_t size,
+              int64_t now_us)
+{
+    pthread_mutex_t *lock;
+    long ret = -1;
+
+    count(t, hash);
+    struct set *s = lock_set(t, hash, &lock);
+    int way = find(s, hash, key, len);
+
+    if (way >= 0 && s->entries[way]->until_us <= now_us) {
+        empty(t, s, way);
+    } else if (way >= 0) {
+        const struct entry *e = s->entries[way];
+
+        memcpy(out, e->bytes + e->key_len, e->value_len < size ? e->value_len : size);
+        ret = (long)e->value_len;
+    }
+    pthread_mutex_unlock(lock);
+    return ret;
+}
+
+/* A free place, or the one whose key is asked for least; -1: all are asked for more than this key. */
+static int choose(struct tier *t, struct set *s, uint64_t hash)
+{
+    unsigned least = estimate(t, hash);
+    int ret = -1;
+
+    for (int way = 0; way < TIER_WAYS; way++) {
+        if (!s->entries[way])
+            return way;
+        unsigned is = estimate(t, s->entries[way]->hash);
+
+        if (is < least) {
+            least = is;
+            ret = way;
+        }
+    }
+    return ret;
+}
+
+/* Set after set gives up the one that is asked for least. */
+static void make_room(struct tier *t)
+{
+    for (uint64_t tries = 0;
+         __atomic_load_n(&t->bytes, __ATOMIC_RELAXED) > t->bytes_max && tries < t->sets_n;
+         tries++) {
+        uint64_t at = __atomic_fetch_add(&t->hand, 1, __ATOMIC_RELAXED) % t->sets_n;
+        struct set *s = &t->sets[at];
+        unsigned least = COUNT_MAX + 1;
+        int way = -1;
+
+        pthread_mutex_lock(&t->locks[at % LOCKS]);
+        for (int i = 0; i < TIER_WAYS; i++) {
+            unsigned is = s->entries[i] ? estimate(t, s->entries[i]->hash) : COUNT_MAX + 1;
+
+            if (is < least) {
+                least = is;
+                way = i;
+            }
+        }
+        if (way >= 0)
+            empty(t, s, way);
+        pthread_mutex_unlock(&t->locks[at % LOCKS]);
+    }
+}
+
+static struct entry *make(uint64_t hash, const void *key, size_t len, const void *value,
+                          size_t value_len, int64_t until_us)
+{
+    struct entry *e = malloc(sizeof(*e) + len + value_len);
+
+    if (!e)
+        return NULL;
+    e->hash = hash;
+    e->until_us = until_us;
+    e->key_len = (uint32_t)len;
+    e->value_len = (uint32_t)value_len;
+    memcpy(e->bytes, key, len);
+    memcpy(e->bytes + len, value, value_len);
+    return e;
+}
+
+void tier_put(struct tier *t, uint64_t hash, const void *key, size_t len, const void *value,
+              size_t value_len, int64_t until_us)
+{
+    pthread_mutex_t *lock;
+
+    if (len + value_len > t->bytes_max / TIER_WAYS || len + value_len > UINT32_MAX / 2)
+        return; /* it would cost too many others */
+    struct entry *e = make(hash, key, len, value, value_len, until_us);
+
+    if (!e)
+        return;
+    struct set *s = lock_set(t, hash, &lock);
+    int way = find(s, hash, key, len);
+
+    if (way < 0)
+        way = choose(t, s, hash);
+    if (way >= 0) {
+        if (s->entries[way])
+            empty(t, s, way);
+        s->marks[way] = mark_of(hash);
+        s->entries[way] = e;
+        __atomic_fetch_add(&t->bytes, cost(e), __ATOMIC_RELAXED);
+        __atomic_fetch_add(&t->n, 1, __ATOMIC_RELAXED);
+    }
+    pthread_mutex_unlock(lock);
+    if (way < 0)
+        free(e);
+    make_room(t);
+}
+
+void tier_drop(struct tier *t, uint64_t hash, const void *key, size_t len)
+{
+    pthread_mutex_t *lock;
+    struct set *s = lock_set(t, hash, &lock);
+    int way = find(s, hash, key, len);
+
+    if (way >= 0)
+        empty(t, s, way);
+    pthread_mutex_unlock(lock);
+}
+
+void tier_clear(struct tier *t)
+{
+    for (uint64_t at = 0; at < t->sets_n && tier_count(t); at++) {
+        pthread_mutex_lock(&t->locks[at % LOCKS]);
+        for (int way = 0; way < TIER_WAYS; way++) {
+            if (t->sets[at].entries[way])
+                empty(t, &t->sets[at], way);
+        }
+        pthread_mutex_unlock(&t->locks[at % LOCKS]);
+    }
+}
+
+uint32_t tier_count(const struct tier *t)
+{
+    return __atomic_load_n(&t->n, __ATOMIC_RELAXED);
+}
+
+/* ---- the hottest ---- */
+
+/* How many have each estimate, then all from the one on at which there are enough. */
+void tier_hottest(struct tier *t, uint32_t max,
+                  void (*take)(void *arg, const void *key, size_t len), void *arg)
+{
+    uint32_t have[COUNT_MAX + 1] = {0}, sum = 0, taken = 0;
+    unsigned from = COUNT_MAX;
+
+    for (int pass = 0; pass < 2; pass++) {
+        for (uint64_t at = 0; at < t->sets_n && taken < max; at++) {
+            pthread_mutex_lock(&t->locks[at % LOCKS]);
+            for (int way = 0; way < TIER_WAYS; way++) {
+                const struct entry *e = t->sets[at].entries[way];
+                unsigned is = e ? estimate(t, e->hash) : 0;
+
+                if (!pass)
+                    have[is] += e != NULL;
+                else if (e && is >= from && taken < max && ++taken)
+                    take(arg, e->bytes, e->key_len);
+            }
+            pthread_mutex_unlock(&t->locks[at % LOCKS]);
+        }
+        while (!pass && from > 0 && (sum += have[from]) < max)
+            from--;
+    }
+}

@@ -1,0 +1,208 @@
+/*
+ * libkith's lookups: calls of include/kith/kith.h on the mapped file. All that is copied out of a row is
+ * copied again when the row turns out to have changed meanwhile.
+ */
+#include "kith/kith.h"
+
+#include "client/libkith/reader.h"
+
+#include <endian.h>
+#include <errno.h>
+#include <limits.h>
+#include <linux/futex.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+
+#define SLEEP_MAX_MS                                                                               \
+    1000             /* then looks by itself: a wake-up that gets lost costs no more than this */
+#define RETRY_MS  50 /* while there is no file */
+#define MS_PER_S  1000
+#define NS_PER_MS 1000000
+
+/* ---- one service ---- */
+
+/* How many there are, or KITH_TORN: the row is a mixture, or damaged. */
+static int copy_endpoints(const struct lookup_row_ref *row, const struct kith_filter *filter,
+                          struct kith_endpoint *out, size_t max)
+{
+    int count = 0;
+
+    for (uint32_t i = 0; i < row->endpoints && count < INT_MAX; i++) {
+        struct lookup_endpoint_ref e;
+
+        if (!lookup_endpoint(row, i, &e))
+            return KITH_TORN;
+        if (!reader_wants(row, &e, filter))
+            continue;
+        if ((size_t)count < max && !reader_copy(row, &e, &out[count]))
+            return KITH_TORN;
+        count++;
+    }
+    return count;
+}
+
+static int read_service(const struct lookup_map *map, const struct lookup_name *name,
+                        const struct kith_filter *filter, struct kith_endpoint *out, size_t max)
+{
+    struct lookup_row_ref row;
+    int count;
+
+    do {
+        int problem = lookup_find(map, name, &row);
+
+        if (problem)
+            return reader_error(problem);
+        count = row.gone ? KITH_UNKNOWN : copy_endpoints(&row, filter, out, max);
+    } while (!lookup_unchanged(&row));
+    return count;
+}
+
+int kith_lookup(struct kith_reader *k, const char *service, const struct kith_filter *filter,
+                struct kith_endpoint *out, size_t max, int64_t *age_us)
+{
+    struct lookup_name name = reader_name(filter ? filter->space : NULL, service);
+    struct held_use use;
+    int problem = held_enter(k->held, name.hash, &use);
+
+    if (problem)
+        return reader_error(problem);
+    int count = read_service(use.map, &name, filter, out, max);
+
+    if (age_us)
+        *age_us = use.age_us;
+    held_leave(k->held, &use);
+    return count;
+}
+
+/* ---- all services ---- */
+
+/* The service of a slot. 0, LOOKUP_NONE: none; LOOKUP_TORN. */
+static int read_slot(const struct lookup_map *map, uint64_t i, struct kith_service *ret)
+{
+    struct lookup_row_ref row;
+    bool good;
+
+    do {
+        int problem = lookup_at(map, i, &row);
+
+        if (problem)
+            return problem;
+        good = row.space_len <= LOOKUP_NAME_MAX && row.name_len <= LOOKUP_NAME_MAX &&
+               lookup_text(&row, lookup_row_space(&row), ret->space) &&
+               lookup_text(&row, lookup_row_name(&row), ret->name);
+        ret->endpoints = row.endpoints;
+        ret->index = row.stamp;
+    } while (!lookup_unchanged(&row));
+    if (!good)
+        return LOOKUP_TORN;
+    return row.gone ? LOOKUP_NONE : 0;
+}
+
+int kith_next(struct kith_reader *k, struct kith_cursor *cursor, struct kith_service *ret)
+{
+    struct held_use use;
+    int problem = held_enter(k->held, 0, &use);
+
+    if (problem)
+        return reader_error(problem);
+    if (cursor->generation != use.map->generation)
+        *cursor = (struct kith_cursor){.generation = use.map->generation};
+    problem = LOOKUP_NONE;
+    while (problem == LOOKUP_NONE && cursor->at < use.map->slots)
+        problem = read_slot(use.map, cursor->at++, ret);
+    held_leave(k->held, &use);
+    return problem == LOOKUP_NONE ? KITH_END : problem ? reader_error(problem) : 0;
+}
+
+/* ---- watching ---- */
+
+static int64_t now_ms(void)
+{
+    struct timespec now;
+
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return (int64_t)now.tv_sec * MS_PER_S + now.tv_nsec / NS_PER_MS;
+}
+
+/* 0 for one that is not there. */
+static int index_of(const struct lookup_map *map, const struct lookup_name *name, uint64_t *ret)
+{
+    struct lookup_row_ref row;
+    int problem;
+
+    do {
+        problem = lookup_find(map, name, &row);
+        *ret = problem || row.gone ? 0 : row.stamp;
+    } while (!problem && !lookup_unchanged(&row));
+    return problem == LOOKUP_TORN ? KITH_TORN : 0;
+}
+
+static struct timespec span(int64_t ms)
+{
+    return (struct timespec){.tv_sec = ms / MS_PER_S, .tv_nsec = ms % MS_PER_S * NS_PER_MS};
+}
+
+/* FUTEX_WAIT reads only, so the kernel takes a word of a read-only shared mapping; what wakes it is the file, in
+ * whichever process and namespace. */
+static void sleep_on(const uint64_t *word, uint64_t value, int64_t ms)
+{
+    const uint32_t *half = (const uint32_t *)word + (__BYTE_ORDER == __BIG_ENDIAN);
+    struct timespec time = span(ms);
+
+    if (syscall(SYS_futex, half, FUTEX_WAIT, (uint32_t)value, &time, NULL, 0) < 0 &&
+        errno != EAGAIN && errno != EINTR && errno != ETIMEDOUT)
+        nanosleep(&time, NULL); /* a system without it: look again after a while */
+}
+
+/* Looks once; sleeps up to `ms` when nothing is new. 0, KITH_TIMED_OUT, or another kith_error. */
+static int watch_once(struct kith_reader *k, const struct lookup_name *name, uint64_t *index,
+                      int64_t ms)
+{
+    struct held_use use;
+    int problem = held_enter(k->held, 0, &use);
+    uint64_t now;
+
+    if (problem)
+        return reader_error(problem);
+    /* The word first: what changes after it has been read, ends the sleep. */
+    const uint64_t *word = lookup_watch_word(use.map, name);
+    uint64_t value = lookup_get_acquire(word);
+    int error = index_of(use.map, name, &now);
+
+    if (!error && now == *index) {
+        error = KITH_TIMED_OUT;
+        /* A retired file gets no more changes; where the new one is not to be had yet, it soon is. */
+        sleep_on(word, value, ms > RETRY_MS && lookup_map_retired(use.map) ? RETRY_MS : ms);
+    } else if (!error) {
+        *index = now;
+    }
+    held_leave(k->held, &use);
+    return error;
+}
+
+int kith_watch(struct kith_reader *k, const char *space, const char *service, uint64_t *index,
+               int timeout_ms)
+{
+    struct lookup_name name = reader_name(space, service);
+    int64_t end_ms = now_ms() + timeout_ms;
+
+    for (;;) {
+        int64_t left_ms = timeout_ms < 0 ? SLEEP_MAX_MS : end_ms - now_ms();
+        int64_t ms = left_ms < 0 ? 0 : left_ms < SLEEP_MAX_MS ? left_ms : SLEEP_MAX_MS;
+        int error = watch_once(k, &name, index, ms);
+
+        if (error == KITH_NO_FILE && left_ms > 0) {
+            struct timespec time = span(ms < RETRY_MS ? ms : RETRY_MS);
+
+            nanosleep(&time, NULL);
+        } else if (error != KITH_TIMED_OUT && error != KITH_NO_FILE) {
+            return error;
+        } else if (left_ms <= 0) {
+            return error;
+        }
+    }
+}

@@ -1,0 +1,249 @@
+/*
+ * libkith's choice of an endpoint: src/core/balance on the rows of the lookup file.
+ */
+#include "client/libkith/reader.h"
+#include "core/balance/budget.h"
+#include "core/balance/draw.h"
+#include "daemon/store/lookup_clock.h"
+
+#include <string.h>
+#include <sys/mman.h>
+
+#define TRIES_MAX (sizeof(((struct kith_call *)NULL)->tried) / sizeof(uint64_t))
+#define US_PER_MS 1000
+
+struct request { /* what is asked of each endpoint */
+    const struct ledger *ledger;
+    struct lookup_row_ref row;
+    const struct kith_filter *filter;
+    const struct kith_call *call;
+    uint64_t key;
+    uint32_t now_ms;
+    bool again; /* also what was tried */
+    bool torn;
+};
+
+/* ---- what this process knows ---- */
+
+/* It is wiped in a child of fork(), which has none of its parent's requests in hand. NULL: no memory. */
+static struct ledger *ledger_of(struct kith_reader *k)
+{
+    struct ledger *l = __atomic_load_n(&k->ledger, __ATOMIC_ACQUIRE), *none = NULL;
+
+    if (l)
+        return l;
+    /* cppcheck-suppress invalidFunctionArg ; it is -1 when there is no file */
+    l = mmap(NULL, sizeof(*l), PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    if (l == MAP_FAILED)
+        return NULL;
+    madvise(l, sizeof(*l), MADV_WIPEONFORK);
+    if (__atomic_compare_exchange_n(&k->ledger, &none, l, /* weak= */ false, __ATOMIC_ACQ_REL,
+                                    __ATOMIC_ACQUIRE))
+        return l;
+    munmap(l, sizeof(*l)); /* another thread was first */
+    return none;
+}
+
+/* The instance and its port, in 64 bits. */
+static uint64_t name_by(uint64_t half, uint64_t other, uint16_t port)
+{
+    return ((half ^ port) * UINT64_C(0x9e3779b97f4a7c15) ^ other) | 1;
+}
+
+static uint64_t name_of(const uint8_t *instance, uint16_t port)
+{
+    uint64_t half[2];
+
+    memcpy(half, instance, sizeof(half));
+    return name_by(half[0], half[1], port);
+}
+
+/* ---- choosing ---- */
+
+static bool was_tried(const struct kith_call *call, uint64_t endpoint)
+{
+    for (uint32_t i = 0; i < call->tries; i++) {
+        if (call->tried[i] == endpoint)
+            return true;
+    }
+    return false;
+}
+
+static struct draw_offer ask(void *ctx, uint32_t i)
+{
+    struct request *r = ctx;
+    struct draw_offer refused = {.cost = UINT64_MAX};
+    struct lookup_endpoint_ref e;
+    uint8_t instance[16];
+
+    if (!lookup_endpoint(&r->row, i, &e)) {
+        r->torn = true;
+        return refused;
+    }
+    if (!reader_wants(&r->row, &e, r->filter))
+        return refused;
+    lookup_id(&e, LOOKUP_ENDPOINT_INSTANCE, instance);
+    uint64_t endpoint = name_of(instance, e.port);
+
+    if (!r->again && was_tried(r->call, endpoint))
+        return refused;
+    struct ledger_view view = ledger_look(r->ledger, endpoint, r->now_ms, e.weight);
+
+    if (r->key && view.cost != UINT64_MAX) /* the highest claim is the lowest cost */
+        view.cost = UINT64_MAX - 1 - (draw_claim(r->key, endpoint, e.weight) >> 1);
+    return (struct draw_offer){.cost = view.cost, .out = view.out};
+}
+
+/* The same for a first request that takes any endpoint, as most do: of each no more is read than that needs. */
+static struct draw_offer ask_any(void *ctx, uint32_t i)
+{
+    const struct request *r = ctx;
+    const uint64_t *e = r->row.at + r->row.endpoints_at + (uint64_t)i * LOOKUP_ENDPOINT_WORDS;
+    uint64_t endpoint = name_by(lookup_get(&e[LOOKUP_ENDPOINT_INSTANCE]),
+                                lookup_get(&e[LOOKUP_ENDPOINT_INSTANCE + 1]),
+                                (uint16_t)lookup_get(&e[LOOKUP_ENDPOINT_PORT]));
+    struct ledger_view view = ledger_look(r->ledger, endpoint, r->now_ms,
+                                          (uint32_t)lookup_get(&e[LOOKUP_ENDPOINT_WEIGHT]));
+
+    return (struct draw_offer){.cost = view.cost, .out = view.out};
+}
+
+/* The one with the highest claim to the key of all, however many there are. */
+static uint32_t by_key(struct request *r)
+{
+    struct draw_offer best = {.cost = UINT64_MAX, .out = true};
+    uint32_t ret = DRAW_NONE;
+
+    for (uint32_t i = 0; i < r->row.endpoints; i++) {
+        struct draw_offer o = ask(r, i);
+
+        if (o.cost == UINT64_MAX || (o.out && !best.out) ||
+            (o.out == best.out && o.cost >= best.cost))
+            continue;
+        best = o;
+        ret = i;
+    }
+    return ret;
+}
+
+/* How many there are, 0, or KITH_TORN. */
+static int choose(struct request *r, struct rng *rng, struct kith_endpoint *ret)
+{
+    struct lookup_endpoint_ref e;
+    draw_ask how = r->filter || r->call->tries ? ask : ask_any;
+    uint32_t i = r->key ? by_key(r) : draw_cheapest(r->row.endpoints, how, r, rng);
+
+    if (r->torn ||
+        (i != DRAW_NONE && (!lookup_endpoint(&r->row, i, &e) || !reader_copy(&r->row, &e, ret))))
+        return KITH_TORN;
+    return i == DRAW_NONE ? 0 : (int)r->row.endpoints;
+}
+
+static int read_row(const struct lookup_map *map, const struct lookup_name *name, struct request *r,
+                    struct rng *rng, struct kith_endpoint *ret)
+{
+    int count;
+
+    do {
+        int problem = lookup_find(map, name, &r->row);
+
+        if (problem)
+            return reader_error(problem);
+        r->torn = false;
+        r->again = false;
+        count = r->row.gone ? KITH_UNKNOWN : choose(r, rng, ret);
+        if (count == 0 && r->call->tries) { /* all were tried: the best of them again */
+            r->again = true;
+            count = choose(r, rng, ret);
+        }
+    } while (!lookup_unchanged(&r->row));
+    return count;
+}
+
+static void seed(struct rng *rng, int64_t now_us)
+{
+    static _Thread_local uint64_t turn;
+
+    /* The clock, so that a child of fork() goes another way than its parent; the place, for threads. */
+    rng_seed(rng,
+             (uint64_t)now_us ^ (uintptr_t)&turn << 16 ^ ++turn * UINT64_C(0x9e3779b97f4a7c15));
+}
+
+static int send_to_one(struct kith_reader *k, struct ledger *l, const char *service,
+                       const struct kith_filter *filter, struct kith_call *call, int64_t now_us)
+{
+    struct lookup_name name = reader_name(filter ? filter->space : NULL, service);
+    struct request r = {
+        .ledger = l, .filter = filter, .call = call, .now_ms = (uint32_t)(now_us / US_PER_MS)};
+    struct held_use use;
+    struct rng rng;
+    int problem = held_enter(k->held, name.hash, &use);
+
+    if (problem)
+        return reader_error(problem);
+    if (call->key)
+        r.key = draw_hash(call->key, strlen(call->key)) | 1;
+    seed(&rng, now_us);
+    int count = read_row(use.map, &name, &r, &rng, &call->endpoint);
+
+    held_leave(k->held, &use);
+    if (count <= 0)
+        return count;
+    uint64_t endpoint = name_of(call->endpoint.instance, call->endpoint.port);
+
+    call->tried[call->tries++] = endpoint;
+    call->wait_us = backoff_us(call->tries - 1 + r.again, &rng);
+    call->began_us = now_us + call->wait_us;
+    ledger_begin(l, endpoint, r.now_ms);
+    if (call->tries == 1)
+        ledger_request(l, name.hash, r.now_ms);
+    return count;
+}
+
+/* ---- calls ---- */
+
+int kith_pick(struct kith_reader *k, const char *service, const struct kith_filter *filter,
+              struct kith_call *call)
+{
+    struct ledger *l = ledger_of(k);
+
+    call->tries = 0;
+    return l ? send_to_one(k, l, service, filter, call, lookup_mono_us()) : KITH_SYSTEM;
+}
+
+void kith_done(struct kith_reader *k, const struct kith_call *call, enum kith_outcome outcome)
+{
+    struct ledger *l = __atomic_load_n(&k->ledger, __ATOMIC_ACQUIRE);
+
+    if (!l || call->tries == 0)
+        return;
+    uint64_t endpoint = call->tried[call->tries - 1];
+    int64_t now_us = lookup_mono_us(), took_us = now_us - call->began_us;
+
+    if (outcome == KITH_DROPPED)
+        ledger_drop(l, endpoint);
+    else
+        ledger_end(l, endpoint, (uint32_t)(now_us / US_PER_MS),
+                   took_us < 0            ? 0
+                   : took_us > UINT32_MAX ? UINT32_MAX
+                                          : (uint32_t)took_us,
+                   outcome == KITH_GOOD);
+}
+
+int kith_retry(struct kith_reader *k, const char *service, const struct kith_filter *filter,
+               struct kith_call *call)
+{
+    struct ledger *l = __atomic_load_n(&k->ledger, __ATOMIC_ACQUIRE);
+    struct lookup_name name = reader_name(filter ? filter->space : NULL, service);
+    int64_t now_us = lookup_mono_us();
+    int count = KITH_SPENT;
+
+    if (!l || call->tries == 0)
+        return KITH_SPENT;
+    kith_done(k, call, KITH_BAD);
+    if (call->tries < TRIES_MAX && ledger_retry(l, name.hash, (uint32_t)(now_us / US_PER_MS)))
+        count = send_to_one(k, l, service, filter, call, now_us);
+    if (count <= 0)
+        call->tries = 0; /* it is ended, and kith_done() does not end it once more */
+    return count;
+}

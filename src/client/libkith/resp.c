@@ -1,0 +1,272 @@
+#include "client/libkith/resp.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <netdb.h>
+#include <netinet/tcp.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#define ROOM     4096
+#define LINE_MAX 65536
+#define BODY_MAX (INT64_C(512) << 20) /* as redis bounds it */
+
+void resp_close(struct resp *r)
+{
+    if (r->fd >= 0)
+        close(r->fd);
+    r->fd = -1;
+    r->in_at = r->in_len = r->out_len = 0;
+}
+
+void resp_free(struct resp *r)
+{
+    resp_close(r);
+    free(r->in);
+    free(r->out);
+}
+
+static bool fail(struct resp *r)
+{
+    resp_close(r);
+    return false;
+}
+
+static bool reserve(char **data, size_t *room, size_t wanted)
+{
+    size_t now = *room ? *room : ROOM;
+
+    while (now < wanted)
+        now *= 2;
+    char *more = now == *room ? *data : realloc(*data, now);
+
+    if (!more)
+        return false;
+    *data = more;
+    *room = now;
+    return true;
+}
+
+static bool ready(const struct resp *r, short events, int timeout_ms)
+{
+    struct pollfd p = {.fd = r->fd, .events = events};
+    int n;
+
+    do {
+        n = poll(&p, 1, timeout_ms);
+    } while (n < 0 && errno == EINTR);
+    return n > 0;
+}
+
+/* ---- connecting ---- */
+
+static bool connect_to(struct resp *r, const struct addrinfo *a)
+{
+    int one = 1, error = 0;
+    socklen_t len = sizeof(error);
+
+    r->fd = socket(a->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (r->fd < 0)
+        return false;
+    setsockopt(r->fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
+    if (connect(r->fd, a->ai_addr, a->ai_addrlen) && errno != EINPROGRESS)
+        return fail(r);
+    if (!ready(r, POLLOUT, r->timeout_ms) || getsockopt(r->fd, SOL_SOCKET, SO_ERROR, &error, &len))
+        return fail(r);
+    return error == 0 || fail(r);
+}
+
+bool resp_open(struct resp *r, const char *addr, uint16_t port)
+{
+    struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV}, *all;
+    char text[8];
+    bool ok = false;
+
+    resp_close(r);
+    snprintf(text, sizeof(text), "%u", port);
+    if (getaddrinfo(addr, text, &hints, &all))
+        return false;
+    for (const struct addrinfo *a = all; a && !ok; a = a->ai_next)
+        ok = connect_to(r, a);
+    freeaddrinfo(all);
+    return ok;
+}
+
+/* ---- saying ---- */
+
+static bool add(struct resp *r, const void *data, size_t len)
+{
+    if (r->fd < 0 || !reserve(&r->out, &r->out_room, r->out_len + len))
+        return fail(r);
+    if (len)
+        memcpy(r->out + r->out_len, data, len);
+    r->out_len += len;
+    return true;
+}
+
+void resp_add(struct resp *r, size_t n, const void *const *words, const size_t *lens)
+{
+    char head[32];
+    bool ok = add(r, head, (size_t)snprintf(head, sizeof(head), "*%zu\r\n", n));
+
+    for (size_t i = 0; ok && i < n; i++)
+        ok = add(r, head, (size_t)snprintf(head, sizeof(head), "$%zu\r\n", lens[i])) &&
+             add(r, words[i], lens[i]) && add(r, "\r\n", 2);
+}
+
+bool resp_send(struct resp *r)
+{
+    size_t sent = 0;
+
+    while (r->fd >= 0 && sent < r->out_len) {
+        ssize_t n = send(r->fd, r->out + sent, r->out_len - sent, MSG_NOSIGNAL);
+
+        if (n > 0)
+            sent += (size_t)n;
+        else if (errno != EINTR && (errno != EAGAIN || !ready(r, POLLOUT, r->timeout_ms)))
+            return fail(r);
+    }
+    r->out_len = 0;
+    return r->fd >= 0;
+}
+
+/* ---- hearing ---- */
+
+/* So many bytes from in_at on, which may move. */
+static bool need(struct resp *r, size_t len)
+{
+    if (r->in_at && r->in_len - r->in_at < len) {
+        memmove(r->in, r->in + r->in_at, r->in_len - r->in_at);
+        r->in_len -= r->in_at;
+        r->in_at = 0;
+    }
+    while (r->in_len - r->in_at < len) {
+        if (!reserve(&r->in, &r->in_room, len + ROOM))
+            return fail(r);
+        ssize_t n = recv(r->fd, r->in + r->in_len, r->in_room - r->in_len, 0);
+
+        if (n > 0)
+            r->in_len += (size_t)n;
+        else if (n == 0 ||
+                 (errno != EINTR && (errno != EAGAIN || !ready(r, POLLIN, r->timeout_ms))))
+            return fail(r);
+    }
+    return true;
+}
+
+/* A type, what stands behind it, and the end of the line. */
+static bool read_line(struct resp *r, size_t *ret_len)
+{
+    for (size_t len = 2;; len++) {
+        if (len > LINE_MAX || !need(r, len + 1))
+            return fail(r);
+        if (r->in[r->in_at + len] == '\n' && r->in[r->in_at + len - 1] == '\r') {
+            *ret_len = len + 1;
+            return true;
+        }
+    }
+}
+
+static bool read_body(struct resp *r, struct resp_value *ret)
+{
+    if (ret->number < 0) /* as RESP2 says that there is none */
+        return true;
+    if (ret->number > BODY_MAX || !need(r, (size_t)ret->number + 2))
+        return fail(r);
+    ret->kind = RESP_BYTES;
+    ret->bytes = r->in + r->in_at;
+    ret->len = (size_t)ret->number;
+    r->in_at += ret->len + 2;
+    return true;
+}
+
+static bool read_value(struct resp *r, struct resp_value *ret, bool *ret_pushed)
+{
+    size_t len;
+
+    *ret = (struct resp_value){.kind = RESP_NONE};
+    *ret_pushed = false;
+    if (r->fd < 0 || !read_line(r, &len))
+        return false;
+    const char *line = r->in + r->in_at;
+
+    ret->number = strtoll(line + 1, NULL, 10); /* which ends at \r */
+    r->in_at += len;
+    switch (*line) {
+    case '$':
+    case '=':
+        return read_body(r, ret);
+    case '>':
+        *ret_pushed = true;
+        ret->kind = RESP_LIST;
+        return true;
+    case '%': /* keys and values */
+        ret->number *= 2;
+        ret->kind = RESP_LIST;
+        return true;
+    case '*':
+    case '~':
+        ret->kind = ret->number < 0 ? RESP_NONE : RESP_LIST;
+        return true;
+    case ':':
+        ret->kind = RESP_NUMBER;
+        return true;
+    case '_':
+        return true;
+    default: /* short texts, numbers of other kinds, errors */
+        ret->kind = *line == '-' ? RESP_ERROR : RESP_BYTES;
+        ret->bytes = line + 1;
+        ret->len = len - 3;
+        return true;
+    }
+}
+
+/* >2, "invalidate", a list of keys or nothing; others are passed over. */
+static bool take_push(struct resp *r, int64_t parts)
+{
+    struct resp_value v;
+    bool pushed, keys = false;
+
+    for (int64_t left = parts; left > 0; left--) {
+        if (!read_value(r, &v, &pushed))
+            return false;
+        if (v.kind == RESP_LIST)
+            left += v.number;
+        else if (left == parts)
+            keys = v.kind == RESP_BYTES && v.len == 10 && memcmp(v.bytes, "invalidate", 10) == 0;
+        else if (keys && v.kind != RESP_ERROR)
+            r->changed(r->arg, v.kind == RESP_BYTES ? v.bytes : NULL, v.len);
+    }
+    return true;
+}
+
+bool resp_next(struct resp *r, struct resp_value *ret)
+{
+    bool pushed;
+
+    while (read_value(r, ret, &pushed)) {
+        if (!pushed)
+            return true;
+        if (!take_push(r, ret->number))
+            return false;
+    }
+    return false;
+}
+
+bool resp_look(struct resp *r)
+{
+    struct resp_value v;
+    bool pushed;
+
+    while (r->fd >= 0 && (r->in_at < r->in_len || ready(r, POLLIN, 0))) {
+        if (!read_value(r, &v, &pushed))
+            return false;
+        if (!pushed || !take_push(r, v.number))
+            return fail(r); /* an answer to nothing */
+    }
+    return r->fd >= 0;
+}

@@ -1,0 +1,149 @@
+#include "client/remote/host_facts.h"
+
+#include <jansson.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* Moves *text past the next line with this key. False: there is none. */
+static bool next_value(struct bytes *text, const char *key, struct bytes *ret)
+{
+    size_t len = strlen(key);
+
+    while (text->len) {
+        const uint8_t *end = memchr(text->data, '\n', text->len);
+        struct bytes line = bytes_of(text->data, end ? (size_t)(end - text->data) : text->len);
+        size_t used = line.len + (end != NULL);
+
+        *text = bytes_of(text->data + used, text->len - used);
+        if (line.len > len && line.data[len] == '=' && bytes_starts(line, bytes_str(key))) {
+            *ret = bytes_of(line.data + len + 1, line.len - len - 1);
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The last one counts, because a login script prints first. */
+static const char *value(struct bytes text, const char *key, struct arena *mem)
+{
+    struct bytes found = bytes_str("");
+
+    while (next_value(&text, key, &found))
+        ;
+    return arena_str(mem, found);
+}
+
+struct host_system host_facts_system(struct bytes text, struct arena *mem)
+{
+    return (struct host_system){.os = value(text, "os", mem),
+                                .os_version = value(text, "os_version", mem),
+                                .architecture = value(text, "architecture", mem),
+                                .hostname = value(text, "hostname", mem),
+                                .boot_id = value(text, "boot_id", mem),
+                                .ssh_address = value(text, "ssh_address", mem),
+                                .access = value(text, "access", mem),
+                                .has_systemd = *value(text, "systemd", mem) != '\0'};
+}
+
+static char *string(const json_t *object, const char *key, struct arena *mem)
+{
+    const char *text = json_string_value(json_object_get(object, key));
+
+    return arena_str(mem, bytes_str(text ? text : ""));
+}
+
+static int64_t integer(const json_t *object, const char *key)
+{
+    return json_integer_value(json_object_get(object, key));
+}
+
+static struct host_member member_of(const json_t *o, struct arena *mem)
+{
+    char *address = string(o, "addr", mem), *colon = strrchr(address, ':');
+    struct host_member m = {.id = string(o, "id", mem),
+                            .name = string(o, "name", mem),
+                            .state = string(o, "state", mem),
+                            .version = string(o, "version", mem)};
+
+    if (colon) {
+        m.port = (uint16_t)strtoul(colon + 1, NULL, 10);
+        *colon = '\0';
+    }
+    address[strcspn(address, "]")] = '\0';
+    m.address = address + (*address == '[');
+    return m;
+}
+
+static void read_daemon(struct host_state *s, struct bytes text, struct arena *mem)
+{
+    json_t *info = json_loads(value(text, "info", mem), 0, NULL);
+    json_t *members = json_loads(value(text, "members", mem), 0, NULL);
+    json_t *services = json_loads(value(text, "services", mem), 0, NULL);
+    const char *cluster = string(info, "cluster", mem);
+
+    s->cluster = cluster[strspn(cluster, "0")] ? cluster : value(text, "token_cluster", mem);
+    s->uptime_ms = integer(info, "uptime_ms");
+    s->members = arena_array(mem, json_array_size(members) + 1, sizeof(*s->members));
+    for (; s->members_n < json_array_size(members); s->members_n++)
+        s->members[s->members_n] = member_of(json_array_get(members, s->members_n), mem);
+    s->services = arena_array(mem, json_array_size(services) + 1, sizeof(*s->services));
+    for (; s->services_n < json_array_size(services); s->services_n++) {
+        const json_t *o = json_array_get(services, s->services_n);
+        bool runs = strcmp(string(o, "desired", mem), "running") == 0;
+        bool everywhere = json_is_true(json_object_get(o, "every_host"));
+        int64_t count = everywhere ? s->members_n : integer(o, "count");
+
+        s->services[s->services_n] = (struct host_service){.name = string(o, "name", mem),
+                                                           .wanted = runs ? count : 0,
+                                                           .healthy = integer(o, "healthy")};
+    }
+    if (info && services)
+        s->self = host_facts_member(s, string(info, "id", mem));
+    json_decref(info);
+    json_decref(members);
+    json_decref(services);
+}
+
+struct host_state host_facts_state(struct bytes text, struct arena *mem)
+{
+    const char *status = value(text, "status", mem);
+    bool removed = strcmp(status, "config-files") == 0;
+    struct host_state s = {.version = removed ? "" : value(text, "version", mem),
+                           .build = strcmp(status, "installed") ? "" : value(text, "build", mem),
+                           .is_configured = *value(text, "configured", mem) != '\0',
+                           .has_identity = *value(text, "identity", mem) != '\0'};
+    struct bytes address;
+    size_t count = 1;
+
+    for (struct bytes rest = text; next_value(&rest, "address", &address);)
+        count++;
+    s.addresses = arena_array(mem, count, sizeof(*s.addresses));
+    for (struct bytes rest = text; next_value(&rest, "address", &address);)
+        s.addresses[s.addresses_n++] = arena_str(mem, address);
+    read_daemon(&s, text, mem);
+    return s;
+}
+
+const struct host_member *host_facts_member(const struct host_state *s, const char *id)
+{
+    for (uint32_t i = 0; i < s->members_n; i++) {
+        if (strcmp(s->members[i].id, id) == 0)
+            return &s->members[i];
+    }
+    return NULL;
+}
+
+const struct host_service *host_facts_degraded(const struct host_state *before,
+                                               const struct host_state *now)
+{
+    for (uint32_t i = 0; i < now->services_n; i++) {
+        const struct host_service *s = &now->services[i];
+
+        for (uint32_t j = 0; s->healthy < s->wanted && j < before->services_n; j++) {
+            if (s->healthy < before->services[j].healthy &&
+                strcmp(s->name, before->services[j].name) == 0)
+                return s;
+        }
+    }
+    return NULL;
+}

@@ -1,0 +1,54 @@
+#ifndef KITH_REMOTE_HOST_FACTS_H
+#define KITH_REMOTE_HOST_FACTS_H
+/*
+ * What a host reports about itself: the KEY=VALUE lines of steps.sh. Other lines, such as the output of a login script,
+ * are ignored. No string is NULL; what was not reported is empty.
+ */
+#include "lib/base/arena.h"
+
+struct host_system {
+    const char *os, *os_version, *architecture, *hostname, *boot_id;
+    const char *ssh_address; /* the host's end of the ssh connection */
+    const char *access;      /* root, sudo, denied or none */
+    bool has_systemd;
+};
+
+struct host_member {
+    const char *id, *name, *state, *version;
+    const char *address;
+    uint16_t port; /* for clients */
+};
+
+struct host_service {
+    const char *name;
+    int64_t wanted, healthy; /* instances */
+};
+
+struct host_state {
+    const char *version,
+        *build; /* of the package; the build is empty unless it is fully installed */
+    bool is_configured, has_identity;
+    const char *cluster;    /* by the daemon, else by its token */
+    const char **addresses; /* ADDRESS/BITS */
+    uint32_t addresses_n;
+
+    /* From the daemon. */
+    const struct host_member *self; /* NULL: it does not respond, or has not joined */
+    int64_t uptime_ms;
+    struct host_member *members;
+    uint32_t members_n;
+    struct host_service *services;
+    uint32_t services_n;
+};
+
+struct host_system host_facts_system(struct bytes text, struct arena *mem);
+struct host_state host_facts_state(struct bytes text, struct arena *mem);
+
+/* NULL: the host does not know it. */
+const struct host_member *host_facts_member(const struct host_state *s, const char *id);
+
+/* A service that has fewer healthy instances than it wants, and fewer than before; or NULL. */
+const struct host_service *host_facts_degraded(const struct host_state *before,
+                                               const struct host_state *now);
+
+#endif

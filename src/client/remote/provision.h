@@ -1,0 +1,77 @@
+#ifndef KITH_REMOTE_PROVISION_H
+#define KITH_REMOTE_PROVISION_H
+/*
+ * `kith setup USER@HOST...`: brings hosts to the state "has this package, and is a member of this cluster".
+ *
+ *  1. remote_preflight.c inspects the hosts and changes nothing.
+ *  2. New hosts install the package, all at once.
+ *  3. Members are started or upgraded, one at a time.
+ *  4. The ports between all hosts are checked.
+ *  5. New hosts join. In a new cluster the first one starts alone.
+ *
+ * Each step depends only on what the hosts report, so a run that failed can be repeated. The hosts of the context take
+ * part in the checks, but only those that the user named are changed.
+ */
+#include "client/remote/contexts.h"
+#include "client/remote/debs.h"
+#include "client/remote/host_facts.h"
+#include "client/remote/ssh.h"
+
+enum provision_action {
+    PROVISION_UNCHANGED,
+    PROVISION_JOINED,
+    PROVISION_UPGRADED,
+    PROVISION_STARTED
+};
+
+struct provision_host {
+    struct ssh_target ssh;
+    const char *name; /* as the user wrote it */
+    bool is_named;    /* on the command line */
+    bool is_known;    /* the context has it */
+    struct host_system system;
+    struct host_state state;
+    int64_t clock_ahead_us, clock_error_us; /* against this machine */
+    struct deb *package;                    /* to install; NULL: none */
+    const char *address;                    /* where the other hosts reach it */
+    enum provision_action action;
+    bool is_selected; /* for the next step */
+    struct ssh_session session;
+};
+
+struct provision_hooks {
+    void (*progress)(const char *line);
+    /* Creates the cluster's keys, and returns its id. NULL: it has reported why not. */
+    const char *(*create_keys)(void *user);
+    /* Appends the text of a host's token. */
+    void (*issue_token)(void *user, struct buf *out, const struct bytes *seeds, uint32_t seeds_n,
+                        bool founder);
+    void *user;
+};
+
+struct provision {
+    /* Set by the caller. */
+    struct kith_context *context; /* hosts are added to it, and saved */
+    const char *cluster;          /* the id in the context's keys; NULL: it has none */
+    bool has_keys;
+    struct debs packages;
+    const char *bind;    /* ranges of bind_choice.h, or NULL */
+    bool force;          /* a failed check is only a warning */
+    kith_time health_us; /* for a member to become healthy */
+    struct provision_hooks hooks;
+
+    struct provision_host hosts[CONTEXTS_HOSTS_MAX];
+    uint32_t hosts_n;
+    kith_time apt_us;  /* wall time in which apt ran on any host */
+    struct buf errors; /* lines */
+    const char *scratch;
+    struct arena mem;
+};
+
+/* Adds a host that the user named. False: see `errors`. */
+bool provision_add(struct provision *p, const char *text);
+/* False: see `errors`. */
+bool provision_run(struct provision *p);
+void provision_deinit(struct provision *p);
+
+#endif

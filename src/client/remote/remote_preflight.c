@@ -1,0 +1,238 @@
+#include "client/remote/remote_preflight.h"
+
+#include "client/remote/remote_steps.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define CLOCK_LIMIT_US     (3 * KITH_SEC)
+#define OWN_CLOCK_LIMIT_US (3600 * KITH_SEC) /* this machine only dates the tokens */
+#define OLDEST_DEBIAN      12
+
+static bool equal(const char *a, const char *b)
+{
+    return strcmp(a, b) == 0;
+}
+
+static bool has_root(struct provision *p, const struct provision_host *h)
+{
+    const char *access = h->system.access;
+
+    return equal(access, "root") || equal(access, "sudo") ||
+           steps_fail(
+               p,
+               "%s: %s. Log in as root, or allow the user in /etc/sudoers.d: USER ALL=(ALL) NOPASSWD: ALL",
+               h->name,
+               equal(access, "none") ? "the user is not root, and sudo is not installed"
+                                     : "the user may not run sudo without a password");
+}
+
+static bool is_supported(struct provision *p, const struct provision_host *h)
+{
+    const struct host_system *s = &h->system;
+    bool is_debian = equal(s->os, "debian") &&
+                     (!*s->os_version || strtol(s->os_version, NULL, 10) >= OLDEST_DEBIAN);
+    const char *other = arena_printf(
+        &p->mem,
+        "%s runs %s %s, but the package is for Debian 12 and 13. Use one of those, or run Kith's container image",
+        h->name, s->os, s->os_version);
+
+    if (!*s->architecture)
+        return steps_fail(p, "%s", other);
+    if (!is_debian && !steps_refuse(p, "%s", other))
+        return false;
+    return s->has_systemd ||
+           steps_fail(
+               p,
+               "%s does not run systemd. Install the package there, and run `kith setup` on the host itself",
+               h->name);
+}
+
+/* The same machine may be written in two ways. Virtual machines behind NAT can differ only in their boot IDs. */
+static struct provision_host *find_same(struct provision *p, const struct provision_host *h)
+{
+    for (struct provision_host *o = p->hosts; o < h; o++) {
+        if (equal(o->system.hostname, h->system.hostname) &&
+            equal(o->system.boot_id, h->system.boot_id) &&
+            equal(o->system.ssh_address, h->system.ssh_address))
+            return o;
+    }
+    return NULL;
+}
+
+/* Returns whether the host takes part. */
+static bool connect_host(struct provision *p, struct provision_host *h)
+{
+    struct buf why = {0};
+    bool reached = steps_survey(p, h, &why);
+
+    if (!reached && h->is_named)
+        steps_fail(p, "%s: cannot log in: %s\nMake plain ssh to this host work first.", h->name,
+                   buf_cstr(&why));
+    else if (!reached)
+        steps_progress(p, "warning: %s of context %s is not checked: %s", h->name, p->context->name,
+                       buf_cstr(&why));
+    buf_deinit(&why);
+    struct provision_host *same = reached ? find_same(p, h) : NULL;
+
+    if (same)
+        same->is_known |= h->is_known;
+    if (same && h->is_named)
+        steps_progress(p, "warning: %s is skipped: it is the same host as %s", h->name, same->name);
+    return reached && !same && (!h->is_named || is_supported(p, h)) && has_root(p, h);
+}
+
+/* One at a time, because ssh may prompt. */
+static bool connect_all(struct provision *p)
+{
+    uint32_t count = p->hosts_n;
+
+    p->hosts_n = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        struct provision_host *h = &p->hosts[p->hosts_n];
+
+        *h = p->hosts[i];
+        h->ssh.control_path = arena_printf(&p->mem, "%s/%u", p->scratch, i);
+        if (connect_host(p, h))
+            p->hosts_n++;
+        else
+            ssh_disconnect(&h->ssh);
+    }
+    return !p->errors.len;
+}
+
+static void check_clocks(struct provision *p)
+{
+    const struct provision_host *first = p->hosts, *last = p->hosts;
+
+    FOR_HOSTS (h, p) {
+        if (h->clock_ahead_us - h->clock_error_us > first->clock_ahead_us - first->clock_error_us)
+            first = h;
+        if (h->clock_ahead_us + h->clock_error_us < last->clock_ahead_us + last->clock_error_us)
+            last = h;
+    }
+    int64_t apart_us = first->clock_ahead_us - last->clock_ahead_us;
+    const struct provision_host *wrong =
+        llabs(first->clock_ahead_us) > llabs(last->clock_ahead_us) ? first : last;
+
+    if (apart_us - first->clock_error_us - last->clock_error_us > CLOCK_LIMIT_US)
+        steps_refuse(
+            p,
+            "the clock of %s is %.0f s ahead of the clock of %s. Synchronize %s: apt install systemd-timesyncd",
+            first->name, (double)apart_us / KITH_SEC, last->name, wrong->name);
+    else if (llabs(wrong->clock_ahead_us) - wrong->clock_error_us > OWN_CLOCK_LIMIT_US)
+        steps_refuse(p,
+                     "the clocks of this machine and of %s differ by %.0f s. Correct the wrong one",
+                     wrong->name, (double)llabs(wrong->clock_ahead_us) / KITH_SEC);
+}
+
+static void check_membership(struct provision *p, const struct provision_host *h)
+{
+    const struct host_state *s = &h->state;
+
+    if (!steps_is_member(h) && s->has_identity)
+        steps_fail(
+            p,
+            "%s has the data of an earlier member in /var/lib/kith. Start its daemon, or move that directory away",
+            h->name);
+    else if (steps_is_member(h) && !*s->cluster && h->is_named && !h->is_known)
+        steps_fail(
+            p,
+            "%s is set up for an unknown cluster, and its daemon does not respond. Start kithd there, or run: apt purge kith",
+            h->name);
+    else if (steps_is_member(h) && *s->cluster && !(p->cluster && equal(s->cluster, p->cluster)))
+        steps_fail(
+            p,
+            "%s belongs to another cluster, %s, than context %s. To use that cluster: kith context create NAME %s. "
+            "To move the host, drain it and run there: apt purge kith",
+            h->name, s->cluster, p->context->name, h->ssh.address);
+}
+
+static void check_cluster(struct provision *p)
+{
+    bool has_member = false, has_new = false;
+
+    FOR_HOSTS (h, p) {
+        if (!p->cluster && h->is_known && steps_is_member(h) && *h->state.cluster)
+            p->cluster = h->state.cluster;
+    }
+    FOR_HOSTS (h, p) {
+        check_membership(p, h);
+        has_member |= steps_is_member(h);
+        has_new |= h->is_named && !steps_is_member(h);
+        for (const struct provision_host *o = p->hosts; o < h; o++) {
+            if (equal(o->system.hostname, h->system.hostname) &&
+                !(steps_is_member(o) && steps_is_member(h)))
+                steps_fail(
+                    p, "%s and %s both have the hostname %s. Change one: hostnamectl hostname NAME",
+                    o->name, h->name, h->system.hostname);
+        }
+    }
+    if (p->errors.len || !has_new)
+        return;
+    if (!has_member && p->context->hosts_n)
+        steps_fail(
+            p,
+            "no member of context %s is reachable by ssh. Name one too, or create another cluster with --context NAME",
+            p->context->name);
+    else if (has_member && !p->has_keys)
+        steps_fail(
+            p,
+            "a new host needs the cluster's keys. Copy cluster.keys from the machine that created the cluster to %s",
+            p->context->directory);
+}
+
+static const char *newest_version(struct provision *p, const struct provision_host *h)
+{
+    const char *newest = h->state.version;
+
+    FOR_HOSTS (o, p) {
+        for (uint32_t i = 0; !steps_is_member(h) && i < o->state.members_n; i++) {
+            if (strverscmp(o->state.members[i].version, newest) > 0)
+                newest = o->state.members[i].version;
+        }
+    }
+    return newest;
+}
+
+static void choose_package(struct provision *p, struct provision_host *h)
+{
+    const char *architecture = h->system.architecture, *newest = newest_version(p, h);
+    struct deb *d = debs_for(&p->packages, architecture);
+    const char *version = d ? d->version : h->state.version;
+
+    if (!d && !*h->state.build) {
+        steps_fail(
+            p,
+            "%s needs a package for %s, and none was found. Build it with `scripts/package --arch %s`, and pass it with --package",
+            h->name, architecture, architecture);
+        return;
+    }
+    if (!d)
+        steps_progress(p, "%s keeps Kith %s: there is no package for %s here", h->name, version,
+                       architecture);
+    if (strverscmp(version, newest) < 0)
+        steps_refuse(
+            p,
+            "%s would get Kith %s, but %s is already in use. Pass a newer package with --package",
+            h->name, version, newest);
+    if (d && !(equal(d->build, h->state.build) && equal(d->version, h->state.version)))
+        h->package = d;
+}
+
+bool remote_preflight(struct provision *p)
+{
+    if (!connect_all(p) || !steps_refresh(p))
+        return false;
+    check_clocks(p);
+    check_cluster(p);
+    FOR_HOSTS (h, p) {
+        if (h->is_named)
+            choose_package(p, h);
+    }
+    FOR_HOSTS (h, p) {
+        if (!p->errors.len && h->package)
+            debs_file(h->package, p->scratch, &p->mem, &p->errors);
+    }
+    return !p->errors.len;
+}

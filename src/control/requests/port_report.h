@@ -1,8 +1,0 @@
-#ifndef KITH_CONTROL_PORT_REPORT_H
-#define KITH_CONTROL_PORT_REPORT_H
-/* Answers get_ports: the published ports, and the hosts on which they do not answer. */
-#include "control/common/context.h"
-
-void port_report_answer(struct context *c, struct turn *t, const struct incoming *in);
-
-#endif

@@ -1,0 +1,328 @@
+#include "core/auth/authority.h"
+
+#include "core/auth/rolebook.h"
+
+#define IDENTITY_RULES 3u
+
+struct access_object authority_one(enum object_kind kind, struct bytes name)
+{
+    return (struct access_object){.kind = kind, .name = name};
+}
+
+struct access_object authority_all(enum object_kind kind)
+{
+    return (struct access_object){.kind = kind, .prefix = true};
+}
+
+/* ---- one name ---- */
+
+static bool is_separator(uint8_t c)
+{
+    return c == '.' || c == '/';
+}
+
+static bool begins(enum object_kind kind, struct bytes name, struct bytes begin)
+{
+    if (kind != OBJECT_KIND_TOPIC || begin.len > name.len)
+        return bytes_starts(name, begin);
+    for (size_t i = 0; i < begin.len; i++) {
+        if (name.data[i] != begin.data[i] &&
+            !(is_separator(name.data[i]) && is_separator(begin.data[i])))
+            return false;
+    }
+    return true;
+}
+
+/* How closely a rule fits; 0: not at all. An object with `prefix` stands here for a name that goes on in a way that no
+ * rule speaks of. */
+static size_t fit(const struct access_object *on, const struct access_object *object)
+{
+    if (on->kind == OBJECT_KIND_ANY)
+        return 1;
+    if (on->kind != object->kind)
+        return 0;
+    if (!on->prefix) {
+        bool same = !object->prefix && on->name.len == object->name.len &&
+                    begins(on->kind, object->name, on->name);
+
+        return same ? SIZE_MAX : 0;
+    }
+    if (begins(on->kind, object->name, on->name))
+        return 2 + on->name.len;
+    bool root =
+        on->kind == OBJECT_KIND_TOPIC && !object->prefix && on->name.len == object->name.len + 1 &&
+        is_separator(on->name.data[object->name.len]) && begins(on->kind, on->name, object->name);
+
+    return root ? 2 + on->name.len : 0;
+}
+
+/* The same for a stack, or for a service of the stack `stack`. */
+static size_t fit_in_stack(const struct access_rule *rule, const struct access_object *object,
+                           const struct access_object *stack)
+{
+    const struct access_object *on = &rule->on;
+
+    if (on->kind == OBJECT_KIND_STACK) {
+        size_t how = fit(on, stack);
+
+        return how && on->prefix ? how + 1 : how; /* stack:* is closer than service:* */
+    }
+    if (on->kind != OBJECT_KIND_SERVICE)
+        return on->kind == OBJECT_KIND_ANY;
+    if (on->prefix && !on->name.len)
+        return 2;
+    return rule->may == ACCESS_RIGHT_DENY && fit(on, object) ? SIZE_MAX : 0;
+}
+
+/* The rule of one role, or of all policies, that fits best so far. */
+struct choice {
+    size_t fit;
+    struct access_rule rule;
+    const struct authority_role *role;
+};
+
+static bool outranks(enum access_right a, enum access_right b)
+{
+    return b != ACCESS_RIGHT_DENY && (a == ACCESS_RIGHT_DENY || a > b);
+}
+
+static void choose(struct choice *best, const struct authority_role *role,
+                   const struct access_rule *rules, uint32_t n, const struct access_object *object,
+                   const struct access_object *stack)
+{
+    for (uint32_t i = 0; i < n; i++) {
+        size_t how = stack ? fit_in_stack(&rules[i], object, stack) : fit(&rules[i].on, object);
+
+        if (how > best->fit || (how && how == best->fit && outranks(rules[i].may, best->rule.may)))
+            *best = (struct choice){how, rules[i], role};
+    }
+}
+
+static uint32_t identity_rules(const struct authority_role *role,
+                               struct access_rule ret[IDENTITY_RULES])
+{
+    if (role->identity.kind == OBJECT_KIND_ANY)
+        return 0;
+    ret[0] = (struct access_rule){ACCESS_RIGHT_WRITE, role->identity};
+    ret[1] = (struct access_rule){ACCESS_RIGHT_SEE, authority_all(OBJECT_KIND_SERVICE)};
+    ret[2] = (struct access_rule){ACCESS_RIGHT_SEE, authority_all(OBJECT_KIND_NODE)};
+    return role->identity.kind == OBJECT_KIND_SERVICE ? IDENTITY_RULES : IDENTITY_RULES - 1;
+}
+
+static void add_up(struct choice *sum, const struct choice *one)
+{
+    if (one->fit && (!sum->fit || outranks(one->rule.may, sum->rule.may)))
+        *sum = *one;
+}
+
+static struct choice decide(const struct authority_subject *who, const struct access_object *object)
+{
+    struct choice sum = {0}, policies = {0};
+    struct access_rule given[IDENTITY_RULES];
+    struct access_object owner = {.kind = OBJECT_KIND_STACK};
+
+    if (object->kind == OBJECT_KIND_SERVICE && !object->prefix && who->book)
+        owner.name = rolebook_stack_of(who->book, object->name);
+    const struct access_object *stack = object->kind == OBJECT_KIND_STACK ? object
+                                        : owner.name.len                  ? &owner
+                                                                          : NULL;
+
+    for (uint32_t i = 0; i < who->roles_n; i++) {
+        const struct authority_role *role = &who->roles[i];
+        uint32_t given_n = identity_rules(role, given);
+        struct choice own = {0};
+        struct choice *best = given_n || (role->row && role->row->policy) ? &policies : &own;
+
+        choose(best, role, given, given_n, object, /* stack= */ NULL);
+        if (role->row)
+            choose(best, role, role->row->rules, role->row->rules_n, object, stack);
+        add_up(&sum, &own);
+    }
+    add_up(&sum, &policies);
+    return sum;
+}
+
+static bool allows(const struct choice *c, enum access_right right)
+{
+    return c->fit && c->rule.may != ACCESS_RIGHT_DENY && c->rule.may >= right;
+}
+
+/* ---- all names that begin alike ---- */
+
+/* Names are decided alike unless a rule tells them apart, so it is enough to ask about those that rules speak of. *ret
+ * becomes the first choice that refuses. */
+static void ask_below(const struct authority_subject *who, enum access_right right,
+                      const struct access_object *object, const struct access_rule *rules,
+                      uint32_t n, struct choice *ret)
+{
+    for (uint32_t i = 0; i < n && allows(ret, right); i++) {
+        const struct access_object *on = &rules[i].on;
+        bool stacks = on->kind == OBJECT_KIND_STACK && object->kind == OBJECT_KIND_SERVICE &&
+                      !object->name.len; /* all services are those of all stacks too */
+
+        if (!stacks && (on->kind != object->kind || !begins(on->kind, on->name, object->name)))
+            continue;
+        struct choice there = decide(who, on);
+
+        if (!allows(&there, right))
+            *ret = there;
+    }
+}
+
+static struct choice decide_below(const struct authority_subject *who, enum access_right right,
+                                  const struct access_object *object)
+{
+    struct choice c = decide(who, object);
+    struct access_rule given[IDENTITY_RULES];
+
+    for (uint32_t i = 0; i < who->roles_n && allows(&c, right); i++) {
+        const struct authority_role *role = &who->roles[i];
+
+        ask_below(who, right, object, given, identity_rules(role, given), &c);
+        if (role->row)
+            ask_below(who, right, object, role->row->rules, role->row->rules_n, &c);
+    }
+    return c;
+}
+
+static struct choice decide_everything(const struct authority_subject *who, enum access_right right)
+{
+    struct access_object all = authority_all(OBJECT_KIND_ANY);
+    struct choice c = decide(who, &all);
+
+    for (uint32_t i = 0; i < who->roles_n && allows(&c, right); i++) {
+        const struct role_row *row = who->roles[i].row;
+        struct access_rule given[IDENTITY_RULES];
+        uint32_t given_n = identity_rules(&who->roles[i], given);
+
+        for (uint32_t k = 0; k < given_n + (row ? row->rules_n : 0) && allows(&c, right); k++) {
+            struct choice there =
+                decide(who, k < given_n ? &given[k].on : &row->rules[k - given_n].on);
+
+            if (!allows(&there, right))
+                c = there;
+        }
+    }
+    return c;
+}
+
+bool may(const struct authority_subject *who, enum access_right right, struct access_object object,
+         struct authority_verdict *why)
+{
+    struct choice c = object.kind == OBJECT_KIND_ANY ? decide_everything(who, right)
+                      : object.prefix                ? decide_below(who, right, &object)
+                                                     : decide(who, &object);
+    bool allowed = allows(&c, right);
+
+    if (!why)
+        return allowed;
+    *why = (struct authority_verdict){.allowed = allowed, .rule = c.rule};
+    if (c.role)
+        why->role = c.role->row && c.role->row->label.len ? c.role->row->label : c.role->name;
+    return allowed;
+}
+
+struct access_object authority_topics(struct bytes pattern)
+{
+    size_t len = 0;
+
+    while (len < pattern.len && pattern.data[len] != '*' && pattern.data[len] != '#' &&
+           pattern.data[len] != '>')
+        len++;
+    return (struct access_object){OBJECT_KIND_TOPIC, bytes_of(pattern.data, len),
+                                  len < pattern.len};
+}
+
+uint32_t authority_heard(struct bytes pattern, struct access_object ret[2])
+{
+    ret[0] = authority_topics(pattern);
+    size_t len = ret[0].name.len;
+
+    if (!ret[0].prefix || !len || pattern.data[len] != '#')
+        return 1;
+    ret[1] = authority_one(OBJECT_KIND_TOPIC, bytes_of(pattern.data, len - 1));
+    return 2;
+}
+
+bool authority_hears(const struct authority_subject *who, const struct bytes *patterns, uint32_t n)
+{
+    struct access_object heard[2];
+    bool does = true;
+
+    for (uint32_t i = 0; i < n && does; i++) {
+        for (uint32_t k = authority_heard(patterns[i], heard); k > 0 && does; k--)
+            does = may(who, ACCESS_RIGHT_READ, heard[k - 1], /* why= */ NULL);
+    }
+    return does;
+}
+
+struct role_row authority_role_shown(const struct authority_role *role, struct arena *mem)
+{
+    struct role_row shown = role->row ? *role->row : (struct role_row){.name = role->name};
+    struct access_rule *rules = arena_array(mem, IDENTITY_RULES + shown.rules_n, sizeof(*rules));
+    uint32_t n = identity_rules(role, rules);
+
+    shown.policy = shown.policy || n > 0;
+    for (uint32_t i = 0; i < shown.rules_n && n < ROLE_ROW_RULES_MAX_ITEMS; i++)
+        rules[n++] = shown.rules[i];
+    shown.rules = rules;
+    shown.rules_n = n;
+    shown.source = (struct bytes){0};
+    return shown;
+}
+
+bool authority_is_admin(const struct authority_subject *who)
+{
+    return may(who, ACCESS_RIGHT_GRANT, authority_all(OBJECT_KIND_ANY), /* why= */ NULL);
+}
+
+bool authority_keeps_pace(const struct authority_subject *who, kith_time now_us)
+{
+    struct token_rate rate = {who->limits.requests, who->limits.requests};
+
+    return !who->pace || !rate.per_second ||
+           token_bucket_take(who->pace, rate, now_us, 1, /* reserve_permille= */ 0);
+}
+
+/* ---- which frames ---- */
+
+/* Verbs as bits, so that what a kind may do is one line. */
+#define BIT(verb) (1u << (verb))
+
+static const uint32_t people = BIT(AUTHORITY_HELLO) | BIT(AUTHORITY_READ) | BIT(AUTHORITY_LOGS) |
+                               BIT(AUTHORITY_APPLY) | BIT(AUTHORITY_CHANGE) |
+                               BIT(AUTHORITY_REGISTER) | BIT(AUTHORITY_KEYS) | BIT(AUTHORITY_HALT) |
+                               BIT(AUTHORITY_MEMBER) | BIT(AUTHORITY_FORGET) |
+                               BIT(AUTHORITY_PUBLISH) | BIT(AUTHORITY_SUBSCRIBE);
+
+static uint32_t verbs_of(enum principal_kind kind)
+{
+    switch (kind) {
+    case PRINCIPAL_KIND_NOBODY:
+        return BIT(AUTHORITY_HELLO);
+    case PRINCIPAL_KIND_NODE:
+        return BIT(AUTHORITY_HELLO) | BIT(AUTHORITY_GOSSIP) | BIT(AUTHORITY_FORWARD) |
+               BIT(AUTHORITY_ANSWER);
+    case PRINCIPAL_KIND_CLIENT:
+        return BIT(AUTHORITY_HELLO) | BIT(AUTHORITY_READ) | BIT(AUTHORITY_PUBLISH) |
+               BIT(AUTHORITY_SUBSCRIBE);
+    case PRINCIPAL_KIND_OPERATOR:
+        return people;
+    case PRINCIPAL_KIND_LOCAL:
+        return people | BIT(AUTHORITY_BACKUP);
+    }
+    return 0;
+}
+
+bool authority_sends(enum principal_kind kind, enum authority_verb verb)
+{
+    return verb != AUTHORITY_NOTHING && (verbs_of(kind) & BIT(verb));
+}
+
+#include "core/wire/gen/senders.inc"
+
+enum authority_verb authority_verb_of(uint32_t kind)
+{
+    return kind < sizeof(verb_of_kind) ? (enum authority_verb)verb_of_kind[kind]
+                                       : AUTHORITY_NOTHING;
+}

@@ -1,0 +1,222 @@
+#include "core/auth/bus_keys.h"
+
+#include "core/pki/armor.h"
+#include "core/pki/x509.h"
+
+#include <arpa/inet.h>
+#include <string.h>
+
+#define DOMAIN "messages.kith"
+
+/* The first bits of what is written: S for a seed, U for a user. */
+#define PREFIX_SEED (18 << 3)
+#define PREFIX_USER (20 << 3)
+#define SEED_DIGITS 58 /* of 36 bytes in base32 */
+
+void bus_keys_derive(struct key32 *ret, const struct key32 *ring_secret)
+{
+    keys_mac(ret, bytes_of(ring_secret->b, sizeof(ring_secret->b)), "kith messages",
+             (struct bytes){0});
+}
+
+static void pair_of(struct sign_pair *ret, struct key32 *seed, const struct key32 *bus,
+                    const char *context, struct bytes what)
+{
+    keys_mac(seed, bytes_of(bus->b, sizeof(bus->b)), context, what);
+    keys_sign_pair(ret, seed);
+}
+
+/* ---- nkeys ---- */
+
+/* CRC-16/XMODEM */
+static uint16_t crc16(const uint8_t *data, size_t len)
+{
+    uint32_t crc = 0;
+
+    for (size_t k = 0; k < len; k++) {
+        crc ^= (uint32_t)data[k] << 8;
+        for (int bit = 0; bit < 8; bit++)
+            crc = crc & 0x8000 ? crc << 1 ^ 0x1021 : crc << 1;
+        crc &= 0xffff;
+    }
+    return (uint16_t)crc;
+}
+
+/* Base32 of RFC 4648 without padding. */
+static void print_base32(struct buf *out, const uint8_t *data, size_t len)
+{
+    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
+    uint32_t bits = 0;
+    int held = 0;
+
+    for (size_t k = 0; k < len; k++) {
+        bits = (bits << 8 | data[k]) & 0xffff;
+        for (held += 8; held >= 5; held -= 5)
+            buf_byte(out, (uint8_t)digits[bits >> (held - 5) & 31]);
+    }
+    if (held)
+        buf_byte(out, (uint8_t)digits[bits << (5 - held) & 31]);
+}
+
+void bus_keys_print(struct buf *out, const struct key32 *key, bool is_seed)
+{
+    uint8_t raw[2 + sizeof(key->b) + 2];
+    size_t len = 0;
+
+    raw[len++] = is_seed ? PREFIX_SEED | PREFIX_USER >> 5 : PREFIX_USER;
+    if (is_seed)
+        raw[len++] = (uint8_t)(PREFIX_USER << 3);
+    memcpy(raw + len, key->b, sizeof(key->b));
+    len += sizeof(key->b);
+    uint16_t crc = crc16(raw, len);
+
+    raw[len++] = (uint8_t)crc;
+    raw[len++] = (uint8_t)(crc >> 8);
+    print_base32(out, raw, len);
+    keys_wipe(raw, sizeof(raw));
+}
+
+/* Digits that are none count as 0: the CRC tells. */
+static uint32_t digit(uint8_t c)
+{
+    return (uint32_t)(c >= 'A' && c <= 'Z' ? c - 'A' : c >= '2' && c <= '7' ? c - '2' + 26 : 0);
+}
+
+bool bus_keys_read_seed(struct key32 *ret, struct bytes text)
+{
+    uint8_t raw[2 + sizeof(ret->b) + 2];
+    uint32_t bits = 0;
+    int held = 0;
+    size_t len = 0;
+
+    if (text.len != SEED_DIGITS)
+        return false;
+    for (size_t k = 0; k < text.len; k++) {
+        bits = (bits << 5 | digit(text.data[k])) & 0xffff;
+        held += 5;
+        if (held >= 8 && len < sizeof(raw)) {
+            held -= 8;
+            raw[len++] = (uint8_t)(bits >> held);
+        }
+    }
+    uint16_t crc = crc16(raw, sizeof(raw) - 2);
+    bool ok = raw[0] == (PREFIX_SEED | PREFIX_USER >> 5) && raw[1] == (uint8_t)(PREFIX_USER << 3) &&
+              raw[sizeof(raw) - 2] == (uint8_t)crc && raw[sizeof(raw) - 1] == (uint8_t)(crc >> 8);
+
+    if (ok)
+        memcpy(ret->b, raw + 2, sizeof(ret->b));
+    keys_wipe(raw, sizeof(raw));
+    return ok;
+}
+
+static void print_user(struct buf *out, const struct key32 *bus, struct bytes name, bool is_seed)
+{
+    struct sign_pair pair;
+    struct key32 seed;
+
+    pair_of(&pair, &seed, bus, "kith messages user", name);
+    bus_keys_print(out, is_seed ? &seed : &pair.public_key, is_seed);
+    keys_wipe(&pair, sizeof(pair));
+    keys_wipe(&seed, sizeof(seed));
+}
+
+void bus_keys_user(struct buf *out, const struct key32 *bus, struct bytes name)
+{
+    print_user(out, bus, name, /* is_seed= */ false);
+}
+
+void bus_keys_seed(struct buf *out, const struct key32 *bus, struct bytes name)
+{
+    print_user(out, bus, name, /* is_seed= */ true);
+}
+
+void bus_keys_password(struct buf *out, const struct key32 *bus, struct bytes name)
+{
+    struct key32 secret;
+
+    keys_mac(&secret, bytes_of(bus->b, sizeof(bus->b)), "kith messages password", name);
+    print_base32(out, secret.b, sizeof(secret.b));
+    keys_wipe(&secret, sizeof(secret));
+}
+
+/* ---- certificates ---- */
+
+static void certify(struct buf *out, const struct x509 *c, const struct sign_pair *by)
+{
+    uint8_t signature[KEYS_SIGNATURE_BYTES];
+    struct buf body = {0}, whole = {0};
+
+    x509_body(&body, c);
+    keys_sign_plain(signature, buf_bytes(&body), by);
+    x509_certificate(&whole, buf_bytes(&body), signature);
+    armor_write(out, X509_LABEL, buf_bytes(&whole));
+    buf_deinit(&body);
+    buf_deinit(&whole);
+}
+
+void bus_keys_authority(struct buf *out, const struct key32 *bus)
+{
+    struct sign_pair authority;
+    struct key32 seed;
+
+    pair_of(&authority, &seed, bus, "kith messages authority", (struct bytes){0});
+    certify(out,
+            &(struct x509){.issuer = bytes_str(DOMAIN),
+                           .subject = bytes_str(DOMAIN),
+                           .issuer_key = &authority.public_key,
+                           .key = &authority.public_key,
+                           .until_s = X509_ALWAYS,
+                           .domain = bytes_str(DOMAIN),
+                           .anything = true},
+            &authority);
+    keys_wipe(&authority, sizeof(authority));
+    keys_wipe(&seed, sizeof(seed));
+}
+
+static size_t read_address(uint8_t ret[16], struct bytes text)
+{
+    char buf[INET6_ADDRSTRLEN];
+
+    if (text.len >= sizeof(buf))
+        return 0;
+    memcpy(buf, text.data, text.len);
+    buf[text.len] = 0;
+    if (inet_pton(AF_INET, buf, ret) == 1)
+        return 4;
+    return inet_pton(AF_INET6, buf, ret) == 1 ? 16 : 0;
+}
+
+void bus_keys_certificate(struct buf *out, const struct key32 *bus, struct bytes address)
+{
+    /* Some clients look for the second when they connect by address (Node's do), and DNS tells the first. */
+    const struct bytes names[] = {bytes_str("kith-nats.service.kith"), bytes_str("localhost")};
+    uint8_t raw[16];
+    size_t len = address.len ? read_address(raw, address) : 0;
+    struct sign_pair authority, server;
+    struct key32 seed;
+    struct buf secret = {0};
+
+    if (!len)
+        return;
+    pair_of(&authority, &seed, bus, "kith messages authority", (struct bytes){0});
+    pair_of(&server, &seed, bus, "kith messages server", address);
+    x509_secret(&secret, &seed);
+    armor_write(out, X509_KEY_LABEL, buf_bytes(&secret));
+    certify(out,
+            &(struct x509){.issuer = bytes_str(DOMAIN),
+                           .subject = address,
+                           .issuer_key = &authority.public_key,
+                           .key = &server.public_key,
+                           .until_s = X509_ALWAYS,
+                           .dns = bytes_str(DOMAIN),
+                           .uri = bytes_str("spiffe://" DOMAIN "/"),
+                           .names = names,
+                           .names_n = 2,
+                           .address = bytes_of(raw, len)},
+            &authority);
+    keys_wipe(secret.data, secret.len);
+    buf_deinit(&secret);
+    keys_wipe(&authority, sizeof(authority));
+    keys_wipe(&server, sizeof(server));
+    keys_wipe(&seed, sizeof(seed));
+}

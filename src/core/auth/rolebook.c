@@ -1,0 +1,327 @@
+#include "core/auth/rolebook.h"
+
+#include "lib/base/mem.h"
+
+#include <assert.h>
+#include <string.h>
+
+#define TEXT(s)                                                                                    \
+    {                                                                                              \
+        (const uint8_t *)(s), sizeof(s) - 1                                                        \
+    }
+#define ALL(what)                                                                                  \
+    {                                                                                              \
+        .kind = OBJECT_KIND_##what, .prefix = true                                                 \
+    }
+#define ROLE(called, what, says)                                                                   \
+    {                                                                                              \
+        .name = TEXT(called), .rules = (what), .rules_n = sizeof(what) / sizeof((what)[0]),        \
+        .description = TEXT(says)                                                                  \
+    }
+
+static const struct access_rule sees[] = {{ACCESS_RIGHT_SEE, ALL(ANY)}};
+static const struct access_rule writes[] = {{ACCESS_RIGHT_WRITE, ALL(ANY)}};
+static const struct access_rule runs[] = {{ACCESS_RIGHT_RUN, ALL(ANY)}};
+static const struct access_rule grants[] = {{ACCESS_RIGHT_GRANT, ALL(ANY)}};
+static const struct access_rule clients[] = {{ACCESS_RIGHT_READ, ALL(ANY)},
+                                             {ACCESS_RIGHT_SEE, ALL(ACCESS)},
+                                             {ACCESS_RIGHT_SEE, ALL(SECRET)},
+                                             {ACCESS_RIGHT_WRITE, ALL(EVENT)},
+                                             {ACCESS_RIGHT_WRITE, ALL(TOPIC)}};
+
+static const struct role_row ready_made[ROLEBOOK_READY_MADE] = {
+    ROLE(ROLEBOOK_ADMIN, grants, "built-in: can do everything"),
+    ROLE("operator", runs, "built-in: can do everything except change roles, tokens and bridges"),
+    ROLE("viewer", sees, "built-in: can see names and health"),
+    ROLE(ROLEBOOK_CLIENT, clients, "built-in: can read, publish and subscribe"),
+};
+
+static inline int compare(const struct rolebook_entry *a, const struct rolebook_entry *b)
+{
+    if (a->table != b->table)
+        return a->table < b->table ? -1 : 1;
+    return bytes_compare(a->key, b->key);
+}
+
+TREE_FUNCTIONS(rolebook_entries, rolebook_entry, by_key, compare)
+
+/* ---- rows ---- */
+
+static uint32_t *count_of(struct rolebook *r, enum table_id table)
+{
+    return table == TABLE_ID_ROLE    ? &r->roles_n
+           : table == TABLE_ID_TOKEN ? &r->tokens_n
+           : table == TABLE_ID_LOGIN ? &r->logins_n
+           : table == TABLE_ID_STACK ? &r->stack_services_n
+                                     : &r->app_tokens_n;
+}
+
+static void entry_free(struct rolebook_entry *e)
+{
+    arena_deinit(&e->mem);
+    mem_free(e);
+}
+
+void rolebook_deinit(struct rolebook *r)
+{
+    struct rolebook_entry *e, *next;
+
+    TREE_FOREACH_SAFE(e, rolebook_entries, &r->entries, next)
+    {
+        TREE_REMOVE(rolebook_entries, &r->entries, e);
+        entry_free(e);
+    }
+    *r = (struct rolebook){0};
+}
+
+bool rolebook_has_table(enum table_id table)
+{
+    return table == TABLE_ID_ROLE || table == TABLE_ID_TOKEN || table == TABLE_ID_LOGIN ||
+           table == TABLE_ID_APP_TOKEN || table == TABLE_ID_STACK;
+}
+
+static struct rolebook_entry *find(const struct rolebook *r, enum table_id table, struct bytes key)
+{
+    struct rolebook_entry wanted = {.table = table, .key = key};
+
+    return TREE_FIND(rolebook_entries, (struct rolebook_entries *)(uintptr_t)&r->entries, &wanted);
+}
+
+/* NULL: it cannot be read. */
+static struct rolebook_entry *entry_new(enum table_id table, struct bytes key, struct bytes value)
+{
+    const struct wire_struct *type = table == TABLE_ID_ROLE    ? &role_row_struct
+                                     : table == TABLE_ID_LOGIN ? &login_row_struct
+                                     : table == TABLE_ID_STACK ? &stack_row_struct
+                                                               : &token_row_struct;
+    struct rolebook_entry *e = mem_alloc(sizeof(*e));
+    struct wire_error err;
+
+    arena_reserve(&e->mem,
+                  ARENA_ROOM(key.len) + 3 * ARENA_ROOM(value.len)); /* there are thousands */
+    e->table = table;
+    e->key = arena_bytes(&e->mem, key);
+    if (wire_decode(&e->role, type, arena_bytes(&e->mem, value), &e->mem, &err) == 0)
+        return e;
+    entry_free(e);
+    return NULL;
+}
+
+void rolebook_take(struct rolebook *r, enum table_id table, struct bytes key, struct bytes value)
+{
+    if (table == TABLE_ID_APP_TOKEN && key.len > sizeof(struct ulid)) /* whichever host gave it */
+        key = bytes_of(key.data + sizeof(struct ulid), key.len - sizeof(struct ulid));
+    if (table == TABLE_ID_STACK && (!key.len || key.data[0] != ROLEBOOK_STACK_SERVICE))
+        return;
+    if (table == TABLE_ID_STACK)
+        key = bytes_of(key.data + 1, key.len - 1);
+    struct rolebook_entry *old = find(r, table, key);
+    struct rolebook_entry *e = value.len ? entry_new(table, key, value) : NULL;
+
+    if (table == TABLE_ID_ROLE && bytes_equal_str(key, ROLEBOOK_ANONYMOUS))
+        r->anonymous = value.len > 0;
+    if (old && e)
+        e->pace = old->pace;
+    if (old) {
+        TREE_REMOVE(rolebook_entries, &r->entries, old);
+        entry_free(old);
+        --*count_of(r, table);
+    }
+    if (e) {
+        TREE_INSERT(rolebook_entries, &r->entries, e);
+        ++*count_of(r, table);
+    }
+}
+
+const struct rolebook_entry *rolebook_find(const struct rolebook *r, enum table_id table,
+                                           struct bytes key)
+{
+    return find(r, table, key);
+}
+
+struct bytes rolebook_stack_of(const struct rolebook *r, struct bytes service)
+{
+    const struct rolebook_entry *e = r->stack_services_n ? find(r, TABLE_ID_STACK, service) : NULL;
+
+    return e ? e->stack.name : (struct bytes){0};
+}
+
+const struct rolebook_entry *rolebook_first(const struct rolebook *r, enum table_id table)
+{
+    struct rolebook_entry wanted = {.table = table};
+    const struct rolebook_entry *e =
+        TREE_FROM(rolebook_entries, (struct rolebook_entries *)(uintptr_t)&r->entries, &wanted);
+
+    return e && e->table == table ? e : NULL;
+}
+
+const struct rolebook_entry *rolebook_next(const struct rolebook_entry *e)
+{
+    const struct rolebook_entry *next =
+        TREE_NEXT(rolebook_entries, /* tree= */ NULL, (struct rolebook_entry *)(uintptr_t)e);
+
+    return next && next->table == e->table ? next : NULL;
+}
+
+const struct rolebook_entry *rolebook_accessor(const struct rolebook *r, struct bytes accessor)
+{
+    enum table_id table = accessor.len == ULID_TEXT_LEN ? TABLE_ID_APP_TOKEN : TABLE_ID_TOKEN;
+    const struct rolebook_entry *e = rolebook_first(r, table);
+
+    while (e && !bytes_equal(e->token.accessor, accessor))
+        e = rolebook_next(e);
+    return e;
+}
+
+struct bytes rolebook_hash_of(const struct token_row *token)
+{
+    const void *entry = (const uint8_t *)token - offsetof(struct rolebook_entry, token);
+
+    return ((const struct rolebook_entry *)entry)->key;
+}
+
+/* ---- roles ---- */
+
+const struct role_row *rolebook_ready_made(uint32_t i)
+{
+    return i < ROLEBOOK_READY_MADE ? &ready_made[i] : NULL;
+}
+
+const struct role_row *rolebook_ready_made_named(struct bytes name)
+{
+    uint32_t i = 0;
+
+    while (rolebook_ready_made(i) && !bytes_equal(ready_made[i].name, name))
+        i++;
+    return rolebook_ready_made(i);
+}
+
+static bool is_identity(struct bytes name, const char *prefix, enum object_kind kind,
+                        struct access_object *ret)
+{
+    struct bytes begin = bytes_str(prefix);
+
+    if (name.len <= begin.len || !bytes_starts(name, begin))
+        return false;
+    *ret = authority_one(kind, bytes_of(name.data + begin.len, name.len - begin.len));
+    return true;
+}
+
+/* False: there is none. */
+static bool role_named(const struct rolebook *r, struct bytes name, struct authority_role *ret)
+{
+    *ret = (struct authority_role){.name = name, .row = rolebook_ready_made_named(name)};
+    if (ret->row)
+        return true;
+    const struct rolebook_entry *e = find(r, TABLE_ID_ROLE, name);
+
+    ret->row = e ? &e->role : NULL;
+    return is_identity(name, ROLEBOOK_APP, OBJECT_KIND_SERVICE, &ret->identity) ||
+           is_identity(name, ROLEBOOK_HOST, OBJECT_KIND_NODE, &ret->identity) || e;
+}
+
+bool rolebook_knows_role(const struct rolebook *r, struct bytes name)
+{
+    struct authority_role role;
+
+    return role_named(r, name, &role);
+}
+
+/* ---- who has them ---- */
+
+#define AT_LEAST(sum, one) ((sum) = (one) > (sum) ? (one) : (sum))
+
+/* False: there is no room. */
+static bool add_role(struct authority_subject *who, const struct authority_role *role)
+{
+    if (who->roles_n == AUTHORITY_ROLES_MAX)
+        return false;
+    who->roles[who->roles_n++] = *role;
+    if (role->row) {
+        AT_LEAST(who->limits.requests, role->row->limits.requests);
+        AT_LEAST(who->limits.keys, role->row->limits.keys);
+        AT_LEAST(who->limits.bytes, role->row->limits.bytes);
+        AT_LEAST(who->limits.services, role->row->limits.services);
+    }
+    return true;
+}
+
+bool rolebook_subject(const struct rolebook *r, struct bytes name, const struct bytes *roles,
+                      uint32_t roles_n, struct authority_subject *ret)
+{
+    struct authority_role role, included;
+    bool fits = true;
+
+    ret->name = name; /* one by one: the roles take kilobytes */
+    ret->book = r;
+    ret->token = NULL;
+    ret->limits = (struct access_limits){0};
+    ret->pace = NULL;
+    ret->roles_n = 0;
+    for (uint32_t i = 0; i < roles_n && fits; i++) {
+        if (!role_named(r, roles[i], &role))
+            continue;
+        fits = add_role(ret, &role);
+        for (uint32_t k = 0; role.row && k < role.row->includes_n && fits; k++)
+            fits = !role_named(r, role.row->includes[k], &included) || add_role(ret, &included);
+    }
+    if (!fits) /* one that is left out may be the one that denies */
+        ret->roles_n = 0;
+    return fits;
+}
+
+enum bearer_problem rolebook_token_state(const struct token_row *token, kith_time wall_us)
+{
+    if (token->revoked_ms)
+        return BEARER_REVOKED;
+    return token->expires_ms && token->expires_ms <= wall_us / KITH_MS ? BEARER_EXPIRED
+                                                                       : BEARER_GOOD;
+}
+
+enum bearer_problem rolebook_holder(struct rolebook *r, const struct key32 *hash, kith_time wall_us,
+                                    struct authority_subject *ret)
+{
+    struct bytes key = bytes_of(hash->b, sizeof(hash->b));
+    struct rolebook_entry *e = find(r, TABLE_ID_TOKEN, key);
+
+    if (!e)
+        e = find(r, TABLE_ID_APP_TOKEN, key);
+    if (!e) {
+        rolebook_subject(r, (struct bytes){0}, /* roles= */ NULL, 0, ret);
+        return BEARER_UNKNOWN;
+    }
+    enum bearer_problem problem = rolebook_token_state(&e->token, wall_us);
+
+    /* Its issuer was removed by somebody who did not know of it, behind a cut. */
+    if (!problem && e->token.login.len && !find(r, TABLE_ID_LOGIN, e->token.login))
+        problem = BEARER_REVOKED;
+    rolebook_subject(r, e->token.name, e->token.roles, problem ? 0 : e->token.roles_n, ret);
+    ret->token = &e->token;
+    ret->pace = &e->pace;
+    return problem;
+}
+
+void rolebook_anonymous(struct rolebook *r, struct authority_subject *ret)
+{
+    struct bytes name = bytes_str(ROLEBOOK_ANONYMOUS);
+    struct rolebook_entry *e = find(r, TABLE_ID_ROLE, name);
+
+    rolebook_subject(r, name, &name, 1, ret);
+    ret->pace = e ? &e->pace : NULL;
+}
+
+bool rolebook_bridge(const struct rolebook *r, struct bytes bridge, struct authority_subject *ret)
+{
+    static const struct role_row usual = ROLE(ROLEBOOK_BRIDGE "*", writes, "what is exported");
+    uint8_t name[ROLE_ROW_NAME_MAX] = ROLEBOOK_BRIDGE;
+    size_t at = sizeof(ROLEBOOK_BRIDGE) - 1;
+
+    assert(bridge.len && bridge.len <= sizeof(name) - at);
+    memcpy(name + at, bridge.data, bridge.len);
+    const struct rolebook_entry *e = find(r, TABLE_ID_ROLE, bytes_of(name, at + bridge.len));
+
+    rolebook_subject(r, e ? e->key : usual.name, e ? &e->key : NULL, e != NULL, ret);
+    if (!e)
+        add_role(ret, &(struct authority_role){.name = usual.name, .row = &usual});
+    return e != NULL;
+}

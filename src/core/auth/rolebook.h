@@ -1,0 +1,100 @@
+#ifndef KITH_TRUST_ROLEBOOK_H
+#define KITH_TRUST_ROLEBOOK_H
+/*
+ * The roles of each principal: the decoded rows of the tables role, token, app_token and login, so that a request is
+ * authorized in memory. Each thread that authorizes requests has its own copy. It also knows which stack a service
+ * belongs to.
+ *
+ * Built-in roles are not rows, and cannot be changed: viewer sees everything, operator runs everything, admin grants
+ * everything, and client has the permissions of a client's key. app:NAME may write the service NAME and see all
+ * services and hosts. host:NAME may write that host and see all services. A row with such a name adds its rules. A row
+ * named anonymous defines what local processes without a token may do over HTTP. By default they may read everything
+ * that is not secret.
+ *
+ * Another cluster has the role bridge:NAME. Until a row of that name exists it may write everything, but sees only what
+ * is exported to it (core/control/federation/may_leave.h).
+ *
+ * A role that does not exist grants nothing.
+ */
+#include "core/auth/authority.h"
+#include "core/auth/bearer.h"
+#include "core/wire/gen/stack.h"
+#include "core/wire/gen/state.h"
+#include "lib/base/tree.h"
+
+#define ROLEBOOK_ADMIN     "admin"
+#define ROLEBOOK_CLIENT    "client"
+#define ROLEBOOK_ANONYMOUS "anonymous"
+#define ROLEBOOK_APP       "app:"
+#define ROLEBOOK_HOST      "host:"
+#define ROLEBOOK_BRIDGE    "bridge:"
+
+#define ROLEBOOK_STACK_SERVICE 's' /* opens the key of a service's row in table stack */
+
+#define ROLEBOOK_READY_MADE 4u                 /* roles */
+#define ROLEBOOK_TOKEN_MS   (12 * 3600 * 1000) /* how long people's tokens last */
+
+struct rolebook_entry {
+    TREE_ENTRY(rolebook_entry) by_key;
+    enum table_id table;
+    struct bytes key; /* a name, or the hash of a secret */
+    struct token_bucket pace;
+    union {
+        struct role_row role;
+        struct token_row token;
+        struct login_row login;
+        struct stack_row stack;
+    };
+    struct arena mem;
+};
+
+TREE_HEAD(rolebook_entries, rolebook_entry);
+
+struct rolebook { /* a zeroed one is valid and empty */
+    struct rolebook_entries entries;
+    uint32_t roles_n, tokens_n, logins_n, app_tokens_n, stack_services_n;
+    bool anonymous; /* there is a role of that name */
+};
+
+void rolebook_deinit(struct rolebook *r);
+
+bool rolebook_has_table(enum table_id table);
+/* A row of such a table, which is copied; a value of no bytes, or one that cannot be read: there is none any more. */
+void rolebook_take(struct rolebook *r, enum table_id table, struct bytes key, struct bytes value);
+
+/* NULL: none. Entries are borrowed until the next rolebook_take(). */
+const struct rolebook_entry *rolebook_find(const struct rolebook *r, enum table_id table,
+                                           struct bytes key);
+const struct rolebook_entry *rolebook_first(const struct rolebook *r, enum table_id table);
+const struct rolebook_entry *rolebook_next(const struct rolebook_entry *e);
+/* The token of this accessor, an instance's too; it looks at all of them. */
+const struct rolebook_entry *rolebook_accessor(const struct rolebook *r, struct bytes accessor);
+
+/* The stack that a service belongs to; empty: none. */
+struct bytes rolebook_stack_of(const struct rolebook *r, struct bytes service);
+
+/* Of a token that an entry has. */
+struct bytes rolebook_hash_of(const struct token_row *token);
+
+/* The ready-made roles, NULL behind the last; and one by its name, or NULL. */
+const struct role_row *rolebook_ready_made(uint32_t i);
+const struct role_row *rolebook_ready_made_named(struct bytes name);
+/* Ready-made, a row, or one that goes by its name. */
+bool rolebook_knows_role(const struct rolebook *r, struct bytes name);
+
+/* BEARER_GOOD, BEARER_EXPIRED or BEARER_REVOKED. */
+enum bearer_problem rolebook_token_state(const struct token_row *token, kith_time wall_us);
+
+/* Somebody of this name with these roles. False: they are more than AUTHORITY_ROLES_MAX with what they include, and it
+ * has none. Of several limits of one kind the largest counts. */
+bool rolebook_subject(const struct rolebook *r, struct bytes name, const struct bytes *roles,
+                      uint32_t roles_n, struct authority_subject *ret);
+/* The holder of the token of this hash. Unless that is BEARER_GOOD it has no roles, but a name if one is known. */
+enum bearer_problem rolebook_holder(struct rolebook *r, const struct key32 *hash, kith_time wall_us,
+                                    struct authority_subject *ret);
+/* Whoever brings no token, by the role anonymous. */
+void rolebook_anonymous(struct rolebook *r, struct authority_subject *ret);
+/* The cluster that is called so here. False: no row says what it may, and it has the default. */
+bool rolebook_bridge(const struct rolebook *r, struct bytes bridge, struct authority_subject *ret);
+
+#endif

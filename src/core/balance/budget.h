@@ -1,0 +1,28 @@
+#ifndef KITH_BALANCE_BUDGET_H
+#define KITH_BALANCE_BUDGET_H
+/*
+ * The retry budget, which keeps retries from overwhelming a failing service: a fifth of the requests plus BUDGET_PER_S
+ * a second, accumulated for at most BUDGET_SAVED_S. It also computes the delay before a retry.
+ *
+ * A budget is one word, as in endpoint_stats.h. 0 is an unused budget.
+ */
+#include "lib/base/rng.h"
+
+#include <stdbool.h>
+
+#define BUDGET_SHARE   5 /* one retry for so many requests */
+#define BUDGET_PER_S   10
+#define BUDGET_SAVED_S 10
+
+#define BACKOFF_FIRST_US 25000u
+#define BACKOFF_MOST_US  1000000u
+
+uint64_t budget_after_request(uint64_t budget, uint32_t now_ms);
+/* False: it is used up, and *budget stays. */
+bool budget_take(uint64_t *budget, uint32_t now_ms);
+
+/* Before the nth retry of a request: the first goes to another endpoint at once, each further one waits a random
+ * time, up to twice as long as the one before. */
+uint32_t backoff_us(unsigned retry, struct rng *rng);
+
+#endif

@@ -1,0 +1,326 @@
+#include "core/control/access/access_requests.h"
+
+#include "core/auth/access_text.h"
+#include "core/control/access/bus_holders.h"
+#include "core/control/common/reply.h"
+#include "core/control/federation/bridge_permissions.h"
+#include "core/control/secrets/sealing.h"
+#include "core/wire/frame.h"
+#include "core/wire/text.h"
+#include "lib/base/name_syntax.h"
+
+#define ROLE_PREFIX "role:" /* for a role whose name a token has, too */
+
+void access_answer(struct access_ask *a, const struct ack *ack, enum wire_kind kind,
+                   struct buf *payload)
+{
+    struct confirm_rows rows = {0};
+
+    if (ack->kind != ACK_KIND_HERE)
+        confirm_unpushed(&rows, a->turn);
+    confirm_answer(a->context, a->turn, a->in, ack, &rows, kind, buf_bytes(payload));
+    confirm_rows_deinit(&rows);
+    buf_deinit(payload);
+}
+
+void access_done(struct access_ask *a, const struct ack *ack, const char *format, ...)
+{
+    struct buf out = {0};
+    va_list args;
+
+    va_start(args, format);
+    done_encode(&out,
+                &(struct done){.text = wire_text_format(&a->mem, DONE_TEXT_MAX, format, args)});
+    va_end(args);
+    access_answer(a, ack, WIRE_DONE, &out);
+}
+
+int access_write(struct turn *t, enum table_id table, struct bytes name, struct bytes value)
+{
+    uint64_t major = state_major(t->state, table, name);
+
+    return value.len ? state_put(t->state, table, name, value, major, /* expires_ms= */ 0)
+                     : state_delete(t->state, table, name, major + 1);
+}
+
+static void send(struct access_ask *a, enum wire_kind kind, const void *answer)
+{
+    struct buf out = {0};
+
+    wire_encode(&out, frame_kind(kind)->type, answer);
+    reply_send(a->turn, a->in, kind, &out);
+    buf_deinit(&out);
+}
+
+/* ---- who may what ---- */
+
+static const char *known_by(const struct incoming *in)
+{
+    if (in->rights->token)
+        return "token";
+    if (in->socket == SOCKET_LOCAL)
+        return in->who.kind == PRINCIPAL_KIND_LOCAL ? "socket" : "nothing";
+    return "key";
+}
+
+static void identity(struct access_ask *a, const void *request)
+{
+    const struct authority_subject *who = a->in->rights;
+    struct role_row *roles = arena_array(&a->mem, who->roles_n, sizeof(*roles));
+    struct identity_told says = {.name = who->name,
+                                 .by = bytes_str(known_by(a->in)),
+                                 .roles = roles,
+                                 .roles_n = who->roles_n,
+                                 .limits = who->limits};
+
+    (void)request;
+    for (uint32_t i = 0; i < who->roles_n; i++)
+        roles[i] = authority_role_shown(&who->roles[i], &a->mem);
+    if (who->token) {
+        says.accessor = who->token->accessor;
+        says.expires_ms = who->token->expires_ms;
+    }
+    send(a, WIRE_IDENTITY_TOLD, &says);
+}
+
+/* By its accessor; else of those of that name the newest that is good. */
+static const struct rolebook_entry *find_token(const struct access_ask *a, struct bytes who)
+{
+    const struct rolebook *r = &a->context->rolebook;
+    const struct rolebook_entry *found = rolebook_accessor(r, who);
+
+    if (found)
+        return found;
+    for (const struct rolebook_entry *e = rolebook_first(r, TABLE_ID_TOKEN); e;
+         e = rolebook_next(e)) {
+        if (bytes_equal(e->token.name, who) && !rolebook_token_state(&e->token, a->turn->wall_us) &&
+            (!found || e->token.made_ms > found->token.made_ms))
+            found = e;
+    }
+    return found;
+}
+
+/* False: there is nobody of that name, or a token that is not good; the answer says so. */
+static bool find_subject(struct access_ask *a, struct bytes name, struct authority_subject *ret)
+{
+    const struct rolebook *r = &a->context->rolebook;
+    const struct rolebook_entry *e = find_token(a, name);
+    struct bytes prefix = bytes_str(ROLE_PREFIX);
+    enum bearer_problem problem =
+        e ? rolebook_token_state(&e->token, a->turn->wall_us) : BEARER_GOOD;
+
+    if (problem) {
+        turn_fail(a->turn, a->in, FAIL_CODE_REJECTED, "%s", bearer_problem_text(problem));
+        return false;
+    }
+    if (e) {
+        rolebook_subject(r, e->token.name, e->token.roles, e->token.roles_n, ret);
+        ret->token = &e->token;
+        return true;
+    }
+    if (bytes_starts(name, prefix))
+        name = bytes_of(name.data + prefix.len, name.len - prefix.len);
+    if (rolebook_knows_role(r, name))
+        return rolebook_subject(r, name, &name, 1, ret);
+    turn_fail(a->turn, a->in, FAIL_CODE_NOT_FOUND,
+              "there is no valid token or role " BYTES_FMT
+              ": `kith token list` and `kith role list` list them",
+              BYTES_ARG(name));
+    return false;
+}
+
+/* False: the question has no answer, and the reply says why. */
+static bool judge_bridge(struct access_ask *a, const struct ask_may *r,
+                         struct authority_verdict *ret, struct buf *text)
+{
+    size_t skip = sizeof(ROLEBOOK_BRIDGE) - 1;
+    struct bytes name = bytes_of(r->who.data + skip, r->who.len - skip);
+    struct bridge of;
+
+    if (!bridge_rows_find(a->turn, name, &of, &a->mem)) {
+        turn_fail(a->turn, a->in, FAIL_CODE_NOT_FOUND,
+                  "there is no bridge " BYTES_FMT ": `kith bridges` lists them", BYTES_ARG(name));
+        return false;
+    }
+    if (r->need.on.prefix && r->need.on.kind != OBJECT_KIND_CLUSTER &&
+        r->need.on.kind != OBJECT_KIND_ACCESS) {
+        turn_fail(a->turn, a->in, FAIL_CODE_REJECTED,
+                  "for another cluster, give a single name without a *");
+        return false;
+    }
+    bridge_permissions_explain(a->context, a->turn, &of, &r->need, ret, text);
+    return true;
+}
+
+/* Likewise. */
+static bool judge(struct access_ask *a, const struct ask_may *r, struct authority_verdict *ret,
+                  struct buf *text)
+{
+    const struct authority_subject *who = a->in->rights;
+    struct authority_subject other;
+
+    if (bytes_starts(r->who, bytes_str(ROLEBOOK_BRIDGE)) && !find_token(a, r->who))
+        return judge_bridge(a, r, ret, text);
+    if (r->who.len && !find_subject(a, r->who, &other))
+        return false;
+    if (r->who.len)
+        who = &other;
+    may(who, r->need.may, r->need.on, ret);
+    access_explain(text, who, &r->need, ret);
+    return true;
+}
+
+static void ask_may(struct access_ask *a, const void *request)
+{
+    struct authority_verdict verdict;
+    struct buf text = {0}, rule = {0};
+
+    if (!judge(a, request, &verdict, &text))
+        return;
+    if (verdict.role.len)
+        access_print_rule(&rule, &verdict.rule);
+    send(a, WIRE_MAY_TOLD,
+         &(struct may_told){.allowed = verdict.allowed,
+                            .role = verdict.role,
+                            .rule = wire_text_make(&a->mem, buf_bytes(&rule), MAY_TOLD_RULE_MAX),
+                            .text = wire_text_make(&a->mem, buf_bytes(&text), MAY_TOLD_TEXT_MAX)});
+    buf_deinit(&text);
+    buf_deinit(&rule);
+}
+
+/* ---- logins ---- */
+
+/* Empty: all of them are there. */
+static struct bytes unknown_role(const struct rolebook *rolebook, const struct login_row *login)
+{
+    for (uint32_t i = 0; i < login->claims_n; i++) {
+        for (uint32_t k = 0; k < login->claims[i].roles_n; k++) {
+            if (!rolebook_knows_role(rolebook, login->claims[i].roles[k]))
+                return login->claims[i].roles[k];
+        }
+    }
+    return (struct bytes){0};
+}
+
+static void put_login(struct access_ask *a, const void *request)
+{
+    const struct put_login *r = request;
+    const struct rolebook *rolebook = &a->context->rolebook;
+    struct bytes name = r->login.name, unknown = unknown_role(rolebook, &r->login);
+    struct bytes secret = r->login.client_secret;
+    bool there = rolebook_find(rolebook, TABLE_ID_LOGIN, name) != NULL;
+    struct buf value = {0};
+
+    if (!r->drop)
+        login_row_encode(&value, &r->login);
+    if (r->drop && !there)
+        turn_fail(a->turn, a->in, FAIL_CODE_NOT_FOUND, "there is no issuer " BYTES_FMT,
+                  BYTES_ARG(name));
+    else if (unknown.len)
+        turn_fail(a->turn, a->in, FAIL_CODE_REJECTED, "there is no role " BYTES_FMT,
+                  BYTES_ARG(unknown));
+    else if (secret.len &&
+             (!label_ok(secret) || !state_get(a->turn->state, TABLE_ID_SECRET, secret)))
+        turn_fail(
+            a->turn, a->in, FAIL_CODE_REJECTED,
+            "client_secret_from: there is no secret of that name: create it with `kith secret set`");
+    else if (!there && rolebook->logins_n >= LOGINS_MAX)
+        turn_fail(a->turn, a->in, FAIL_CODE_REJECTED, "a cluster has %u issuers at most",
+                  LOGINS_MAX);
+    else if (access_write(a->turn, TABLE_ID_LOGIN, name, buf_bytes(&value)) != 0)
+        turn_fail(a->turn, a->in, FAIL_CODE_REJECTED, "this change cannot be stored");
+    else if (r->drop)
+        access_done(a, &r->ack, "login through " BYTES_FMT " is disabled; tokens revoked: %u",
+                    BYTES_ARG(name), (unsigned)tokens_revoke_login(a, name));
+    else
+        access_done(a, &r->ack, "login through " BYTES_FMT " is enabled", BYTES_ARG(name));
+    buf_deinit(&value);
+}
+
+static void logins(struct access_ask *a, const void *request)
+{
+    struct login_row items[LOGINS_MAX];
+    struct login_list says = {.logins = items};
+
+    (void)request;
+    for (const struct rolebook_entry *e = rolebook_first(&a->context->rolebook, TABLE_ID_LOGIN);
+         e && says.logins_n < LOGINS_MAX; e = rolebook_next(e))
+        items[says.logins_n++] = e->login;
+    send(a, WIRE_LOGIN_LIST, &says);
+}
+
+static void open_client_secret(struct access_ask *a, const void *request)
+{
+    const struct get_client_secret *r = request;
+    const struct rolebook_entry *e = rolebook_find(&a->context->rolebook, TABLE_ID_LOGIN, r->login);
+    struct client_secret says = {0};
+
+    /* The socket's owner can read this host's key anyway. No role gives access to the value. */
+    if (a->in->socket != SOCKET_LOCAL || a->in->who.kind != PRINCIPAL_KIND_LOCAL ||
+        a->in->rights->token) {
+        turn_fail(a->turn, a->in, FAIL_CODE_NOT_ALLOWED,
+                  "only the daemon itself reads a client secret");
+        return;
+    }
+    if (!e || !label_ok(e->login.client_secret)) {
+        turn_fail(a->turn, a->in, FAIL_CODE_NOT_FOUND, "the issuer has no client secret");
+        return;
+    }
+    const char *why =
+        sealing_open(&says.value, a->context, a->turn->state, e->login.client_secret, &a->mem);
+
+    if (why)
+        turn_fail(a->turn, a->in, FAIL_CODE_NOT_READY, "the issuer's client secret %s", why);
+    else
+        send(a, WIRE_CLIENT_SECRET, &says);
+    if (says.value.len)
+        keys_wipe((void *)(uintptr_t)says.value.data, says.value.len);
+}
+
+/* ---- all of them ---- */
+
+static const struct {
+    enum wire_kind kind;
+    bool writes;
+    void (*answer)(struct access_ask *a, const void *request);
+} requests[] = {
+    {WIRE_GET_IDENTITY, false, identity},
+    {WIRE_ASK_MAY, false, ask_may},
+    {WIRE_GET_ROLES, false, roles_answer},
+    {WIRE_PUT_ROLES, true, roles_put},
+    {WIRE_DROP_ROLE, true, roles_drop},
+    {WIRE_GET_TOKENS, false, tokens_answer},
+    {WIRE_PUT_TOKEN, true, tokens_put},
+    {WIRE_REVOKE_TOKEN, false, tokens_revoke},
+    {WIRE_GET_BUS_KEY, true, bus_holders_answer},
+    {WIRE_GET_LOGINS, false, logins},
+    {WIRE_PUT_LOGIN, true, put_login},
+    {WIRE_GET_CLIENT_SECRET, false, open_client_secret},
+};
+
+bool access_receive(struct context *c, struct turn *t, const struct incoming *in)
+{
+    size_t i = 0, n = sizeof(requests) / sizeof(requests[0]);
+    struct access_ask a = {.context = c, .turn = t, .in = in};
+    struct wire_error err;
+
+    while (i < n && requests[i].kind != in->envelope->kind)
+        i++;
+    if (i == n || !in->rights)
+        return false;
+    const struct wire_struct *type = frame_kind(requests[i].kind)->type;
+    void *request = arena_alloc(&a.mem, type->size);
+
+    if (wire_decode(request, type, in->payload, &a.mem, &err))
+        reply_bad(t, in, &err);
+    else if (requests[i].writes && ulid_is_zero(&t->post->cluster))
+        turn_fail(t, in, FAIL_CODE_NOT_READY, "this host has not joined a cluster yet");
+    else if (requests[i].writes && members_feature(c->catalog.members) < FEATURE_ROLES)
+        turn_fail(
+            t, in, FAIL_CODE_REJECTED,
+            "some hosts run a version without roles: upgrade them first (`kith members -o wide` shows the versions)");
+    else
+        requests[i].answer(&a, request);
+    arena_deinit(&a.mem);
+    return true;
+}

@@ -1,0 +1,202 @@
+#include "core/control/access/bus_holders.h"
+
+#include "core/auth/bus_permissions.h"
+#include "core/control/bus/bus_request.h"
+#include "core/control/services/bus.h"
+#include "core/wire/gen/holder.h"
+
+#include <string.h>
+
+#define NAMED_MAX BUS_HOLDER_ROW_NAMED_MAX_ITEMS
+
+/* A token as the servers are to know it. */
+struct holder {
+    struct bus_user user;
+    struct bytes edition;
+};
+
+static struct holder describe(const struct authority_subject *who, struct bytes hash,
+                              const struct bus_holder_row *row, struct arena *mem)
+{
+    /* No service's name begins with a $. An accessor would not do: another token may get the same one later. */
+    struct holder h = {.user.name = bytes_str(arena_printf(mem, "$%s", bearer_uuid(hash).s))};
+    struct arena scratch = {0};
+    struct bus_permissions rights;
+
+    bus_permissions_find(&rights, who, row->named, row->named_n, &scratch);
+    h.edition = bus_user_describe(&h.user, &rights, mem);
+    arena_deinit(&scratch);
+    return h;
+}
+
+static bool is_good(struct context *c, const struct turn *t, struct bytes key,
+                    struct authority_subject *ret)
+{
+    struct key32 hash;
+
+    memcpy(hash.b, key.data, sizeof(hash.b));
+    return rolebook_holder(&c->rolebook, &hash, t->wall_us, ret) == BEARER_GOOD;
+}
+
+static struct bus_holder_row read_row(struct bytes value, struct arena *mem)
+{
+    struct bus_holder_row row;
+    struct wire_error err;
+
+    return bus_holder_row_decode(&row, value, mem, &err) ? (struct bus_holder_row){0} : row;
+}
+
+/* ---- whom the servers know ---- */
+
+void bus_holders_row(struct bus_holders *h, struct context *c, const struct turn *t,
+                     const struct row *row)
+{
+    size_t skip = row->table == TABLE_ID_APP_TOKEN ? sizeof(struct ulid) : 0;
+    struct row held;
+    bool matters = row->table == TABLE_ID_BUS_HOLDER;
+
+    if (row->table == TABLE_ID_ROLE || row->table == TABLE_ID_LOGIN)
+        matters = c->catalog.bus_users.count > 0;
+    else if (!matters)
+        matters = state_look(t->state, TABLE_ID_BUS_HOLDER,
+                             bytes_of(row->key.data + skip, row->key.len - skip), &held);
+    if (!matters)
+        return;
+    h->made = false;
+    c->dirty = true;
+}
+
+static void make(struct bus_holders *h, struct context *c, const struct turn *t)
+{
+    struct bus_users *all = &c->catalog.bus_users;
+    struct authority_subject who;
+    uint32_t room = 0;
+
+    for (struct row row = {0}; state_walk(t->state, TABLE_ID_BUS_HOLDER, &row);)
+        room++;
+    arena_deinit(&all->mem);
+    *all = (struct bus_users){0};
+    *h = (struct bus_holders){.made = true};
+    if (!room)
+        return;
+    all->items = arena_array(&all->mem, room, sizeof(*all->items));
+    for (struct row row = {0}; state_walk(t->state, TABLE_ID_BUS_HOLDER, &row);) {
+        if (!is_good(c, t, row.key, &who))
+            continue;
+        struct bus_holder_row says = read_row(row.value, &all->mem);
+        int64_t expires_ms = who.token->expires_ms;
+
+        all->items[all->count++] = describe(&who, row.key, &says, &all->mem).user;
+        if (expires_ms && (!h->until_ms || expires_ms < h->until_ms))
+            h->until_ms = expires_ms;
+    }
+}
+
+kith_time bus_holders_settle(struct bus_holders *h, struct context *c, const struct turn *t)
+{
+    if (h->until_ms && h->until_ms <= t->wall_us / KITH_MS) {
+        h->made = false;
+        c->dirty = true;
+    }
+    if (!h->made)
+        make(h, c, t);
+    return h->until_ms ? t->now_us + (h->until_ms * KITH_MS - t->wall_us) : KITH_NEVER;
+}
+
+/* ---- who asks for a key ---- */
+
+/* Empty: it came without one. */
+static struct bytes hash_of_token(const struct access_ask *a)
+{
+    const struct token_row *token = a->in->rights->token;
+
+    return token ? rolebook_hash_of(token) : (struct bytes){0};
+}
+
+/* Adds what it needs and has not yet; the oldest names give way. Returns it as it is then. */
+static struct holder add_named(struct access_ask *a, const struct get_bus_key *r, struct bytes hash,
+                               struct bus_holder_row *row)
+{
+    struct access_object *all = arena_array(&a->mem, row->named_n + r->needs_n, sizeof(*all));
+    struct holder h = describe(a->in->rights, hash, row, &a->mem);
+    uint32_t n = row->named_n;
+
+    for (uint32_t i = 0; i < n; i++)
+        all[i] = row->named[i];
+    for (uint32_t i = 0; i < r->needs_n; i++) {
+        uint32_t gone = n >= NAMED_MAX ? n + 1 - NAMED_MAX : 0;
+
+        all[n] = r->needs[i].on;
+        struct holder more = describe(
+            a->in->rights, hash, &(struct bus_holder_row){.named = all, .named_n = n + 1}, &a->mem);
+
+        if (bytes_equal(more.edition, h.edition))
+            continue;
+        *row = (struct bus_holder_row){.named = all + gone, .named_n = ++n - gone};
+        h = more;
+    }
+    return describe(a->in->rights, hash, row, &a->mem);
+}
+
+/* Removes the rows of tokens that have ended. Whether there is room for more then. */
+static bool make_room(struct access_ask *a, bool for_another)
+{
+    const struct bus_users *all = &a->context->catalog.bus_users;
+    struct authority_subject who;
+    size_t bytes = 0;
+
+    for (const struct row *row =
+             state_first(a->turn->state, TABLE_ID_BUS_HOLDER, (struct bytes){0});
+         row; row = state_next(a->turn->state, row, (struct bytes){0})) {
+        if (!is_good(a->context, a->turn, row->key, &who))
+            (void)state_delete(a->turn->state, TABLE_ID_BUS_HOLDER, row->key, /* major= */ 0);
+    }
+    for (uint32_t i = 0; i < all->count; i++)
+        bytes += all->items[i].rights.len;
+    return bytes < BUS_HOLDERS_BYTES && (!for_another || all->count < BUS_HOLDERS_MAX);
+}
+
+/* False: it cannot be, and the answer says so. */
+static bool keep(struct access_ask *a, struct bytes hash, const struct row *held,
+                 const struct bus_holder_row *row)
+{
+    struct buf value = {0};
+    const char *why = NULL;
+
+    bus_holder_row_encode(&value, row);
+    bool changes = !held || !bytes_equal(held->value, buf_bytes(&value));
+
+    if (changes && !make_room(a, /* for_another= */ !held))
+        why =
+            "the message bus has no capacity for more tokens or permissions: revoke some tokens that use it";
+    else if (changes && state_put(a->turn->state, TABLE_ID_BUS_HOLDER, hash, buf_bytes(&value),
+                                  /* major= */ 0, /* expires_ms= */ 0) != 0)
+        why = "this change cannot be stored";
+    if (why)
+        turn_fail(a->turn, a->in, FAIL_CODE_REJECTED, "%s", why);
+    buf_deinit(&value);
+    return !why;
+}
+
+void bus_holders_answer(struct access_ask *a, const void *request)
+{
+    struct bytes hash = hash_of_token(a);
+
+    if (!hash.len) {
+        turn_fail(a->turn, a->in, FAIL_CODE_BAD_REQUEST, "the request has no token");
+        return;
+    }
+    if (!bus_permissions_any(a->in->rights)) {
+        turn_fail(a->turn, a->in, FAIL_CODE_NOT_ALLOWED,
+                  "Permission denied: the roles of " BYTES_FMT
+                  " grant no permission on any topic or stream",
+                  BYTES_ARG(a->in->who.name));
+        return;
+    }
+    const struct row *held = state_get(a->turn->state, TABLE_ID_BUS_HOLDER, hash);
+    struct bus_holder_row row = held ? read_row(held->value, &a->mem) : (struct bus_holder_row){0};
+    struct holder h = add_named(a, request, hash, &row);
+
+    if (keep(a, hash, held, &row))
+        bus_tell(a->context, a->turn, a->in, h.user.name, h.edition);
+}

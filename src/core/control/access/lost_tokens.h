@@ -1,0 +1,15 @@
+#ifndef KITH_CONTROL_LOST_TOKENS_H
+#define KITH_CONTROL_LOST_TOKENS_H
+/*
+ * A lost host cannot revoke the tokens of its instances (host/app_token.h). So each host refuses the tokens of
+ * instances whose slot was reassigned or withdrawn. Nothing is written: the host may only be partitioned, and when it
+ * returns, its own rows show what runs there.
+ */
+#include "core/state/turn.h"
+
+struct control;
+
+/* Once a second. */
+void lost_tokens_look(struct control *c, const struct turn *t);
+
+#endif

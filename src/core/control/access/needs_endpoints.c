@@ -1,0 +1,142 @@
+/* What those need who register endpoints and prepared queries: a name stands for what is held under it now, too. */
+#include "core/control/access/required_permissions.h"
+#include "core/control/control_internal.h"
+#include "core/control/endpoints/queries.h"
+#include "core/control/endpoints/registrar.h"
+#include "core/control/requests/find_instance.h"
+
+/* A check that is a program is run by the peer, with the daemon's rights. */
+static void plan_needs(struct needs *n, const struct check_plan *plan)
+{
+    if (plan && plan->kind == RUN_KIND_SCRIPT)
+        needs_here(n, ACCESS_RIGHT_RUN, OBJECT_KIND_NODE);
+}
+
+/* Of a service; or of a host that is no member, or of both; or of this host's own checks. */
+static void row_needs(struct needs *n, const struct registration_row *row)
+{
+    struct bytes host = registration_meta(row, LOOKUP_META_HOST);
+
+    if (row->service.len)
+        needs_add(n, ACCESS_RIGHT_WRITE, authority_one(OBJECT_KIND_SERVICE, row->service));
+    if (host.len)
+        needs_add(n, ACCESS_RIGHT_WRITE, authority_one(OBJECT_KIND_NODE, host));
+    if (!row->service.len && !host.len)
+        needs_here(n, ACCESS_RIGHT_WRITE, OBJECT_KIND_NODE);
+}
+
+/* What is not there needs nothing: the answer says that it is not. */
+static void held_needs(struct needs *n, const struct registration *held)
+{
+    if (held)
+        row_needs(n, registration_says(held, &n->mem));
+}
+
+static const struct registration *named(const struct needs *n, struct bytes name)
+{
+    struct ulid id = registrar_id(name);
+
+    return registrations_find(&n->control->endpoints, &n->control->context, &id);
+}
+
+void needs_register(struct needs *n, const void *request)
+{
+    const struct register_endpoint *r = request;
+    struct registration_row row = {.service = r->service,
+                                   .addr = r->addr.len ? r->addr
+                                                       : bytes_str(n->control->context.host.reach),
+                                   .ports = r->ports,
+                                   .ports_n = r->ports_n,
+                                   .meta = r->meta,
+                                   .meta_n = r->meta_n};
+
+    row_needs(n, &row);
+    for (uint32_t i = 0; i < r->checks_n; i++)
+        plan_needs(n, r->checks[i].plan);
+    if (!authority_is_admin(n->who)) /* who may replace anything is spared the search */
+        held_needs(n, named(n, r->name.len ? r->name : registrar_name(&row, &n->mem)));
+}
+
+void needs_register_all(struct needs *n, const void *request)
+{
+    const struct register_endpoints *r = request;
+    uint32_t count = r->endpoints_n;
+    struct register_endpoint one;
+    struct wire_error err;
+
+    if (count > ACCESS_DECISION_NEEDS_MAX_ITEMS && authority_is_admin(n->who)) {
+        needs_add(n, ACCESS_RIGHT_WRITE, authority_all(OBJECT_KIND_SERVICE));
+        return;
+    }
+    /* With one that cannot be read none is taken. */
+    for (uint32_t i = 0;
+         i < count && !register_endpoint_decode(&one, r->endpoints[i], &n->mem, &err); i++)
+        needs_register(n, &one);
+}
+
+void needs_deregister(struct needs *n, const void *request)
+{
+    const struct deregister_endpoint *r = request;
+
+    held_needs(n, named(n, r->name));
+}
+
+void needs_report(struct needs *n, const void *request)
+{
+    const struct report_endpoint *r = request;
+
+    held_needs(n, registrar_meant(&n->control->endpoints, &n->control->context, r->name, r->check));
+}
+
+void needs_check(struct needs *n, const void *request)
+{
+    const struct check_endpoint *r = request;
+
+    if (!r->name.len && (r->ttl_ms || r->plan))
+        needs_here(n, ACCESS_RIGHT_WRITE, OBJECT_KIND_NODE);
+    else
+        held_needs(
+            n, registrar_meant(&n->control->endpoints, &n->control->context, r->name, r->check));
+    plan_needs(n, r->plan);
+}
+
+void needs_maintain(struct needs *n, const void *request)
+{
+    const struct maintain *r = request;
+
+    if (!r->name.len) {
+        needs_here(n, ACCESS_RIGHT_WRITE, OBJECT_KIND_NODE);
+        return;
+    }
+    const struct registration *held = named(n, r->name);
+    const struct instance *i = held ? NULL : find_instance(&n->control->context, r->name);
+
+    if (held)
+        held_needs(n, held);
+    else
+        needs_add(n, ACCESS_RIGHT_WRITE,
+                  authority_one(OBJECT_KIND_SERVICE, i ? i->service->row.name : r->name));
+}
+
+static void query_needs(struct needs *n, const struct ulid *id)
+{
+    needs_add(n, ACCESS_RIGHT_WRITE,
+              authority_one(OBJECT_KIND_QUERY, queries_name(n->turn, id, &n->mem)));
+}
+
+void needs_put_query(struct needs *n, const void *request)
+{
+    const struct prepared_query *q = &((const struct put_query *)request)->query;
+
+    needs_add(n, ACCESS_RIGHT_WRITE,
+              (struct access_object){OBJECT_KIND_QUERY, q->name, .prefix = q->template});
+    if (!q->template)
+        needs_add(n, ACCESS_RIGHT_SEE, authority_one(OBJECT_KIND_SERVICE, q->service));
+    if (!ulid_is_zero(&q->id))
+        query_needs(n, &q->id);
+}
+
+void needs_drop_query(struct needs *n, const void *request)
+{
+    query_needs(n, &((const struct drop_query *)request)->id);
+}

@@ -1,0 +1,106 @@
+/* What those need who use keys, sessions and topics. */
+#include "core/control/access/required_permissions.h"
+#include "core/control/catalog/service_status.h"
+#include "core/control/control_internal.h"
+#include "core/wire/gen/bridge.h"
+
+#define USER_EVENTS "consul/event" /* the topic of Consul's events */
+
+/* ---- keys and sessions ---- */
+
+static void key_op_needs(struct needs *n, const struct key_op *op)
+{
+    switch (op->kind) {
+    case KEY_OP_KIND_GET_TREE: /* the answer is sifted */
+        return;
+    case KEY_OP_KIND_GET:
+    case KEY_OP_KIND_GET_OR_EMPTY:
+    case KEY_OP_KIND_CHECK_INDEX:
+    case KEY_OP_KIND_CHECK_SESSION:
+    case KEY_OP_KIND_CHECK_NOT_EXISTS:
+        NEED(READ, KEY, op->key);
+        return;
+    case KEY_OP_KIND_SET:
+    case KEY_OP_KIND_CAS:
+    case KEY_OP_KIND_LOCK:
+    case KEY_OP_KIND_UNLOCK:
+    case KEY_OP_KIND_DELETE:
+    case KEY_OP_KIND_DELETE_CAS:
+        NEED(WRITE, KEY, op->key);
+        return;
+    case KEY_OP_KIND_DELETE_TREE:
+        needs_add(n, ACCESS_RIGHT_WRITE,
+                  (struct access_object){OBJECT_KIND_KEY, op->key, .prefix = true});
+        return;
+    default: /* what peers ask of each other */
+        NEED_ALL(GRANT, ANY);
+    }
+}
+
+void needs_keys(struct needs *n, const void *request)
+{
+    const struct change_keys *r = request;
+
+    for (uint32_t i = 0; i < r->ops_n; i++)
+        key_op_needs(n, &r->ops[i]);
+    if (r->records_n)
+        NEED_ALL(GRANT, ANY);
+}
+
+void needs_remote_keys(struct needs *n, const void *request)
+{
+    const struct read_abroad *r = request;
+
+    if (!r->tree) /* a tree is sifted */
+        NEED(READ, KEY, r->key);
+}
+
+static void session_needs(struct needs *n, const struct ulid *id)
+{
+    struct context *c = &n->control->context;
+    struct session_row row;
+    struct ulid node;
+
+    if (sessions_read(&n->control->store, c, n->turn, id, &node, &row, &n->mem))
+        NEED(WRITE, SESSION, node_name(&c->catalog, &node));
+    else
+        needs_here(n, ACCESS_RIGHT_WRITE, OBJECT_KIND_SESSION);
+}
+
+void needs_renew_session(struct needs *n, const void *request)
+{
+    session_needs(n, &((const struct renew_session *)request)->id);
+}
+
+void needs_end_session(struct needs *n, const void *request)
+{
+    session_needs(n, &((const struct end_session *)request)->id);
+}
+
+/* ---- topics ---- */
+
+void needs_publish(struct needs *n, const void *request)
+{
+    const struct publish *r = request;
+    struct user_event event;
+    struct wire_error err;
+
+    if (r->payloads_n == 1 && bytes_equal_str(r->topic, USER_EVENTS) &&
+        user_event_decode(&event, r->payloads[0], &n->mem, &err) == 0)
+        NEED(WRITE, EVENT, event.name);
+    else
+        NEED(WRITE, TOPIC, r->topic);
+}
+
+void needs_subscribe(struct needs *n, const void *request)
+{
+    const struct subscribe *r = request;
+
+    for (uint32_t i = 0; i < r->patterns_n; i++) {
+        struct access_object both[2];
+        uint32_t count = authority_heard(r->patterns[i], both);
+
+        for (uint32_t k = 0; k < count; k++)
+            needs_add(n, ACCESS_RIGHT_READ, both[k]);
+    }
+}

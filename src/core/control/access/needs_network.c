@@ -1,0 +1,274 @@
+/* What networks, ports, ingress names and addresses need. */
+#include "core/control/access/required_permissions.h"
+
+#include "core/control/catalog/service_status.h"
+#include "core/control/catalog/versions.h"
+#include "core/control/commands/validate.h"
+#include "core/control/control_internal.h"
+#include "core/control/endpoints/ingress.h"
+#include "core/control/network/attachment.h"
+#include "core/control/network/network.h"
+#include "core/control/network/port_claims.h"
+#include "core/control/requests/find_instance.h"
+#include "core/control/stacks/stack_rows.h"
+#include "core/network/network_range.h"
+#include "core/wire/ingress_names.h"
+#include "lib/base/default_ports.h"
+#include "lib/base/ipaddr.h"
+
+#include <string.h>
+
+/* ---- networks: joining one gives access to every port of the services on it ---- */
+
+static const struct network_use *find(const struct network_attachment *a, struct bytes name)
+{
+    for (uint32_t k = 0; k < a->networks_n; k++) {
+        if (bytes_equal(a->networks[k].name, name))
+            return &a->networks[k];
+    }
+    return NULL;
+}
+
+/* The name of a network is protected even while no service is on it, so that nobody can join it before its stack is
+ * deployed. join_needs() covers the services that are on it, which may be of several stacks or of none. */
+void needs_network_name(struct needs *n, struct bytes stack, const struct network_use *use)
+{
+    struct bytes owner = stack_owner(n->turn->state, STACK_NETWORK, use->name, &n->mem);
+    const char *own = arena_printf(&n->mem, BYTES_FMT "_", BYTES_ARG(stack));
+
+    if (owner.len && !bytes_equal(owner, stack))
+        needs_owner(n, OBJECT_KIND_STACK, owner);
+    else if (!owner.len && stack.len && bytes_starts(use->name, bytes_str(own)))
+        needs_longer_stacks(n, stack, use->name, '_');
+    else if (!owner.len && (stack.len || use->external))
+        NEED_ALL(RUN, SERVICE); /* any service may use it, and any stack may declare it */
+}
+
+/* The owners of a network are the services that list it without `external`. One that has only external users belongs
+ * to the cluster. */
+static void join_needs(struct needs *n, struct bytes stack, const struct network_use *use)
+{
+    const struct catalog *c = &n->control->context.catalog;
+    bool owned = false, shared = use->external;
+    const struct service *s;
+
+    SERVICES_FOREACH(s, c)
+    {
+        if (!s->networked || !service_kept(c, s) || !spec_is_private(service_spec(c, s)))
+            continue;
+        struct network_attachment theirs = attachment_of(service_spec(c, s), &n->mem);
+        const struct network_use *same = find(&theirs, use->name);
+
+        if (!same || !attachment_is_on(&theirs, stack, use))
+            continue;
+        shared = shared || same->external;
+        owned = owned || !same->external;
+        if (!same->external && (!stack.len || !bytes_equal(stack, theirs.stack)))
+            needs_owner(n, OBJECT_KIND_SERVICE, s->row.name);
+    }
+    if (shared && !owned)
+        NEED_ALL(RUN, NODE);
+}
+
+void needs_networks(struct needs *n, const struct service_spec *spec)
+{
+    const struct catalog *c = &n->control->context.catalog;
+
+    if (!spec_is_private(spec))
+        return;
+    const struct service *s = catalog_named(c, spec->name);
+    const struct service_spec *before = s ? service_spec(c, s) : NULL;
+    struct network_attachment wanted = attachment_of(spec, &n->mem), had = {0};
+
+    if (spec_is_private(before) && bytes_equal(before->stack.name, spec->stack.name))
+        had = attachment_of(before, &n->mem);
+    for (uint32_t k = 0; k < wanted.networks_n; k++) {
+        const struct network_use *granted = find(&had, wanted.networks[k].name);
+
+        if (!granted || granted->external != wanted.networks[k].external)
+            join_needs(n, wanted.stack, &wanted.networks[k]);
+    }
+}
+
+/* ---- ports and ingress names ---- */
+
+/* The first port of `p` that Kith may listen on; 0: none. The ingress opens its ports only when it is used. */
+static unsigned own_port(struct needs *n, const struct published_port *p)
+{
+    struct ingress_settings ingress = ingress_effective(n->turn->state, &n->mem);
+    bool off = ingress.hosts_n == 1 && bytes_equal_str(ingress.hosts[0], INGRESS_NONE);
+    const struct published_port own[] = {
+        {.port = PORT_MESH, .more = PORT_RELAY - PORT_MESH, .protocol = p->protocol},
+        {.port = ingress.http_port},
+        {.port = ingress.https_port}};
+    const struct published_port *found =
+        port_claims_find((struct port_claims){own, off ? 1 : 3}, p);
+
+    return found ? port_overlap(found, p) : 0;
+}
+
+void needs_ports(struct needs *n, const struct service *s, const struct service_spec *spec)
+{
+    const struct catalog *c = &n->control->context.catalog;
+    struct port_claims wanted = port_claims_of(spec, &n->mem);
+    struct port_claims had = port_claims_held(c, n->turn->state, s, &n->mem);
+    const struct service *other;
+
+    for (uint32_t k = 0; k < wanted.count; k++) {
+        const struct published_port *p = &wanted.items[k];
+        unsigned port = port_claims_same(had, p) ? 0 : own_port(n, p);
+
+        if (!port)
+            continue;
+        n->cause.what =
+            arena_printf(&n->mem, "port %u, which is reserved for Kith or its ingress", port);
+        NEED_ALL(RUN, NODE);
+    }
+    if (!wanted.count ||
+        may(n->who, ACCESS_RIGHT_RUN, authority_all(OBJECT_KIND_SERVICE), /* why= */ NULL))
+        return;
+    SERVICES_FOREACH(other, c)
+    {
+        struct port_claims theirs =
+            port_claims_held(c, n->turn->state, other == s ? NULL : other, &n->mem);
+
+        for (uint32_t k = 0; k < wanted.count && theirs.count; k++) {
+            const struct published_port *p = &wanted.items[k], *rival = port_claims_find(theirs, p);
+            const struct published_port *mine = rival ? port_claims_same(had, p) : NULL;
+
+            /* Fixed ports of two services can be in use on different hosts, so neither loses its port. */
+            if (!rival ||
+                (mine && (!spec_is_private(spec) || port_claim_is_older(mine, s, rival, other))))
+                continue;
+            n->cause.what = arena_printf(&n->mem, "port %u/%s", port_overlap(rival, p),
+                                         port_protocol_name(p->protocol));
+            needs_owner(n, OBJECT_KIND_SERVICE, other->row.name);
+            break;
+        }
+    }
+}
+
+void needs_ingress(struct needs *n, const struct service *s, const struct service_spec *spec,
+                   struct bytes host)
+{
+    const struct catalog *c = &n->control->context.catalog;
+    struct ingress_route route = {ingress_name_normal(host, &n->mem),
+                                  ingress_route_of(spec, 0, &n->mem).path};
+    const struct ingress_claim *owner = ingress_claims_owner(c, route), *covered = NULL;
+
+    if (ingress_claims_kept(c, s, route))
+        return;
+    n->cause.what = arena_printf(&n->mem, "the ingress name " BYTES_FMT, BYTES_ARG(route.name));
+    if (owner)
+        needs_owner(n, OBJECT_KIND_SERVICE, owner->service->row.name);
+    /* The wildcard's certificate is valid for these names, and it would get their requests after them. */
+    while ((covered = ingress_claims_next_covered(c, route.name, covered)) != NULL) {
+        if (!validate_may(n->who, ACCESS_RIGHT_RUN, covered->service->row.name)) {
+            needs_owner(n, OBJECT_KIND_SERVICE, covered->service->row.name);
+            return;
+        }
+    }
+}
+
+/* ---- addresses ---- */
+
+static bool is_one_of(uint8_t letter, const char *letters)
+{
+    return letter && strchr(letters, letter);
+}
+
+/* `name` is in lower case; empty if it has other characters than DNS allows. */
+static bool is_remote_name(struct bytes name)
+{
+    name.len -= name.len && name.data[name.len - 1] == '.';
+    size_t label = name.len;
+
+    while (label && name.data[label - 1] != '.')
+        label--;
+    return label < name.len && ipaddr_scope(name) == IPADDR_INVALID && !ipaddr_is_ambiguous(name) &&
+           !bytes_equal_str(bytes_of(name.data + label, name.len - label), "localhost");
+}
+
+void needs_address(struct needs *n, struct bytes host)
+{
+    enum ipaddr_scope scope = ipaddr_scope(host);
+    bool remote = scope == IPADDR_PUBLIC || scope == IPADDR_PRIVATE;
+    uint32_t address;
+
+    if (scope == IPADDR_INVALID)
+        remote = is_remote_name(attachment_name(host, &n->mem));
+    else if (ipv4_parse(&address, host))
+        remote = remote && !range_has(n->control->context.network->range, address);
+    else /* an IPv4 address in IPv6 notation starts with a zero or a colon */
+        remote = remote && !is_one_of(host.data[0], "0:");
+    if (!remote)
+        NEED_ALL(RUN, NODE);
+}
+
+/* Hosts that confine services refuse these when they connect, as they do behind a DNS name or a redirect. */
+static bool is_left_to_hosts(const struct needs *n, struct bytes host)
+{
+    uint32_t address;
+
+    return members_feature(n->control->context.catalog.members) >= FEATURE_NETWORKS &&
+           ipv4_parse(&address, host) && ipaddr_scope(host) == IPADDR_LOOPBACK;
+}
+
+void needs_url(struct needs *n, struct bytes url)
+{
+    size_t from = bytes_starts(url, bytes_str("http://"))    ? 7
+                  : bytes_starts(url, bytes_str("https://")) ? 8
+                                                             : 0;
+    size_t end = from, to;
+    unsigned logins = 0;
+
+    for (; from && end < url.len && !is_one_of(url.data[end], "/?#"); end++) {
+        if (url.data[end] == '@' && !logins++)
+            from = end + 1;
+    }
+    if (!from || logins > 1) {
+        NEED_ALL(RUN, NODE);
+        return;
+    }
+    bool brackets = from < end && url.data[from] == '[';
+
+    from += brackets;
+    for (to = from; to < end && url.data[to] != (brackets ? ']' : ':');)
+        to++;
+    if (!is_left_to_hosts(n, bytes_of(url.data + from, to - from)))
+        needs_address(n, bytes_of(url.data + from, to - from));
+}
+
+static bool has_own_network(const struct catalog *c, const struct service_spec *spec)
+{
+    if (spec->network.mode != NETWORK_MODE_SERVICE)
+        return spec->network.mode != NETWORK_MODE_HOST;
+    const struct service *owner = catalog_find(c, spec->network.service);
+
+    return owner && spec_is_private(service_spec(c, owner));
+}
+
+/* On the host's network, any port that the instance was not given is another program's. */
+void needs_forward(struct needs *n, struct bytes instance, uint16_t port)
+{
+    const struct context *c = &n->control->context;
+    const struct instance *i = find_instance_for_exec(c, instance);
+
+    if (!i) /* the request fails */
+        return;
+    const struct service_spec *spec =
+        version_spec(n->turn->state, &i->service->id, instance_spec(i), &n->mem);
+    const struct instance_row *row = instance_says(i, &n->mem);
+    bool own = spec && has_own_network(&c->catalog, spec);
+
+    for (uint32_t k = 0; k < row->ports_n; k++)
+        own = own || row->ports[k].port == port;
+    for (uint32_t k = 0; spec && spec->container.image.len && k < spec->ports_n; k++)
+        own = own || spec->ports[k].inside == port;
+    if (own)
+        return;
+    n->cause = (struct need_cause){
+        .service = instance,
+        .what = arena_printf(&n->mem, "port %u, which it does not list under `ports`", port)};
+    NEED_ALL(RUN, NODE);
+}

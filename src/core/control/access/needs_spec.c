@@ -1,0 +1,365 @@
+/* A service gets no access that the caller who applies it lacks. proto/service.toml says which kind of permission each
+ * field needs, and value_needs() says what each kind means. */
+#include "core/control/access/required_permissions.h"
+
+#include "core/control/catalog/spec_fields.h"
+#include "core/control/commands/revise.h"
+#include "core/control/commands/spec_claims.h"
+#include "core/control/control_internal.h"
+#include "core/control/services/own_users.h"
+#include "core/control/stacks/stack_rows.h"
+#include "core/wire/image_reference.h"
+#include "lib/base/capabilities.h"
+#include "lib/base/name_syntax.h"
+
+#include <string.h>
+
+#define KIND(name) (1u << WIRE_NEEDS_##name)
+#define BUS_KINDS  (KIND(PUBLISH) | KIND(SUBSCRIBE) | KIND(STREAM) | KIND(FUNCTION))
+/* These depend on more than the field's value, and compare with the present version themselves. */
+#define CLAIM_KINDS (KIND(NETWORK) | KIND(INGRESS) | KIND(PORT))
+
+struct check {
+    struct needs *needs;
+    const struct apply *request;
+    const struct service_spec *spec;
+    const struct service *service; /* NULL: it is new */
+    unsigned kept; /* kinds that need nothing for a value that the service has already */
+    bool ports_done;
+};
+
+/* ---- names that stacks own ---- */
+
+void needs_longer_stacks(struct needs *n, struct bytes stack, struct bytes name, char separator)
+{
+    for (size_t len = stack.len + 1; len < name.len; len++) {
+        struct stack_row row;
+
+        if (name.data[len] == (uint8_t)separator &&
+            stack_row_get(n->turn->state, STACK_ITSELF, bytes_of(name.data, len), &row, &n->mem))
+            needs_owner(n, OBJECT_KIND_STACK, row.name);
+    }
+}
+
+/* A caller that may run its owner may use a volume. A stack creates only those that carry its prefix, so that it cannot
+ * take the name of another stack's volume beforehand. */
+void needs_volume(struct needs *n, struct bytes name, struct bytes own_stack)
+{
+    const struct volume *v = volumes_find(&n->control->context.catalog.volumes, name);
+    struct bytes owner =
+        stack_volume_owner(&n->control->context.catalog, n->turn->state, name, &n->mem);
+    struct bytes prefix = bytes_str(arena_printf(&n->mem, BYTES_FMT "_", BYTES_ARG(own_stack)));
+
+    if (owner.len) {
+        needs_owner(n, OBJECT_KIND_STACK, owner);
+    } else if (v && v->service.len) {
+        needs_owner(n, OBJECT_KIND_SERVICE, v->service);
+    } else if (!v && own_stack.len && bytes_starts(name, prefix)) {
+        NEED(RUN, STACK, own_stack);
+        needs_longer_stacks(n, own_stack, name, '_');
+    } else {
+        NEED_ALL(RUN, SERVICE);
+    }
+}
+
+void needs_pushed_image(struct needs *n, struct bytes reference)
+{
+    struct image_owner owner = image_reference_owner(reference);
+
+    if (owner.kind == IMAGE_OWNER_STACK)
+        NEED(RUN, STACK, owner.name);
+    else if (owner.kind == IMAGE_OWNER_SERVICE)
+        NEED(RUN, SERVICE, owner.name);
+}
+
+/* For the service itself, whatever its keys are. */
+static void own_needs(struct needs *n, const struct service_spec *spec)
+{
+    struct access_object service = authority_one(OBJECT_KIND_SERVICE, spec->name);
+    struct authority_verdict verdict = {0};
+
+    if (spec->stack.name.len) {
+        NEED(RUN, STACK, spec->stack.name);
+        (void)may(n->who, ACCESS_RIGHT_RUN, service, &verdict);
+    }
+    /* No rule on its stack covers the name of a service that does not exist yet, but a deny on the name counts. */
+    bool denied = verdict.role.len && verdict.rule.may == ACCESS_RIGHT_DENY &&
+                  verdict.rule.on.kind == OBJECT_KIND_SERVICE && verdict.rule.on.name.len;
+
+    if (!spec->stack.name.len || denied || catalog_find(&n->control->context.catalog, spec->name))
+        needs_add(n, ACCESS_RIGHT_RUN, service);
+    if (bytes_starts(spec->name, bytes_str(OWN_SERVICES)))
+        NEED_ALL(RUN, ANY);
+}
+
+/* ---- one value ---- */
+
+static bool reaches_host(const struct service_spec *spec, const struct spec_value *value,
+                         struct bytes text)
+{
+    switch (value->field->rule.needs) {
+    case WIRE_NEEDS_HOST_USER:
+        return !spec->container.image.len && !own_users_is_auto(spec);
+    case WIRE_NEEDS_HOST_IMAGE:
+        return image_reference_is_layout(text);
+    case WIRE_NEEDS_HOST_CAPABILITY:
+        return (capabilities_parse(text) &
+                ~capabilities_harmless(spec->network.mode != NETWORK_MODE_HOST)) != 0;
+    case WIRE_NEEDS_HOST_SCORE:
+        return spec->container.oom_score_adj < 0;
+    case WIRE_NEEDS_HOST_LIMIT:
+        return (bytes_equal_str(text, "rtprio") || bytes_equal_str(text, "nice")) &&
+               ((const struct ulimit_spec *)value->owner)->hard != 0;
+    default:
+        return true;
+    }
+}
+
+/* Adds nothing that the caller has: the audit log lists what a request changes, not what it refers to. */
+static void reference_needs(const struct check *of, enum access_right right, struct bytes name)
+{
+    struct needs *n = of->needs;
+    const struct service *s = catalog_find(&n->control->context.catalog, name);
+    struct bytes present = s ? s->row.name : name, stack = of->spec->stack.name;
+
+    if (validate_may(n->who, right, present) || spec_claims_requested(of->request, name))
+        return;
+    /* No rule covers a service of its own stack that is not deployed yet. */
+    if (right == ACCESS_RIGHT_SEE && !s && stack.len &&
+        bytes_starts(name,
+                     bytes_of(of->spec->name.data,
+                              stack.len < of->spec->name.len ? stack.len + 1 : of->spec->name.len)))
+        return;
+    n->cause.is_owner = !bytes_equal(present, name);
+    needs_add(n, right, authority_one(OBJECT_KIND_SERVICE, present));
+}
+
+static void claim_needs(struct check *of, const struct spec_value *value)
+{
+    struct needs *n = of->needs;
+
+    if (value->field->rule.needs == WIRE_NEEDS_INGRESS) {
+        needs_ingress(n, of->service, of->spec, *value->text);
+    } else if (value->field->rule.needs == WIRE_NEEDS_PORT) {
+        if (!of->ports_done)
+            needs_ports(n, of->service, of->spec);
+        of->ports_done = true;
+    } else if (value->text) {
+        needs_network_name(n, of->spec->stack.name, value->owner);
+    } else {
+        needs_networks(n, of->spec);
+    }
+}
+
+static void value_needs(struct check *of, const struct spec_value *value, struct bytes text)
+{
+    struct needs *n = of->needs;
+
+    switch (value->field->rule.needs) {
+    case WIRE_NEEDS_NONE:
+        break;
+    case WIRE_NEEDS_HOST:
+    case WIRE_NEEDS_HOST_USER:
+    case WIRE_NEEDS_HOST_CAPABILITY:
+    case WIRE_NEEDS_HOST_SCORE:
+    case WIRE_NEEDS_HOST_LIMIT:
+        if (reaches_host(of->spec, value, text))
+            NEED_ALL(RUN, NODE);
+        break;
+    case WIRE_NEEDS_HOST_IMAGE:
+        if (reaches_host(of->spec, value, text))
+            NEED_ALL(RUN, NODE);
+        needs_pushed_image(n, text);
+        break;
+    case WIRE_NEEDS_HOST_URL:
+        needs_url(n, text);
+        break;
+    case WIRE_NEEDS_HOST_ADDRESS:
+        needs_address(n, text);
+        break;
+    case WIRE_NEEDS_SECRET:
+        if (!bytes_starts(text, bytes_str(SEALED_FILE_PREFIX)))
+            NEED(READ, SECRET, text);
+        break;
+    case WIRE_NEEDS_PUBLISH:
+    case WIRE_NEEDS_FUNCTION:
+        needs_add(n, ACCESS_RIGHT_WRITE, authority_topics(text));
+        break;
+    case WIRE_NEEDS_SUBSCRIBE:
+        needs_add(n, ACCESS_RIGHT_READ, authority_topics(text));
+        break;
+    case WIRE_NEEDS_STREAM:
+        NEED(READ, STREAM, text);
+        break;
+    case WIRE_NEEDS_VOLUME:
+        if (spec_mounts_volume(of->spec, text))
+            needs_volume(n, text, of->spec->stack.name);
+        break;
+    case WIRE_NEEDS_STACK: /* own_needs() has added the stack itself */
+        if (!of->service)
+            needs_longer_stacks(n, text, of->spec->name, '-');
+        break;
+    case WIRE_NEEDS_SEE:
+        reference_needs(of, ACCESS_RIGHT_SEE, text);
+        break;
+    case WIRE_NEEDS_SHARE: /* else it is a tag, and stays one: commands/spec_claims.h */
+        if (catalog_find(&n->control->context.catalog, text))
+            reference_needs(of, ACCESS_RIGHT_RUN, text);
+        break;
+    case WIRE_NEEDS_SERVICE:
+        reference_needs(of, ACCESS_RIGHT_RUN, text);
+        break;
+    case WIRE_NEEDS_ALL_SERVICES:
+        NEED_ALL(RUN, SERVICE);
+        break;
+    case WIRE_NEEDS_NETWORK:
+    case WIRE_NEEDS_INGRESS:
+    case WIRE_NEEDS_PORT:
+        claim_needs(of, value);
+        break;
+    }
+}
+
+/* ---- a specification ---- */
+
+static bool differs(void *arg, const struct spec_value *other)
+{
+    const struct spec_value *value = arg;
+
+    return other->field != value->field ||
+           !(value->text ? bytes_equal(*value->text, *other->text)
+                         : wire_field_equal(value->field, value->owner, other->owner));
+}
+
+/* Whether the present version has this value, and needs the same permission for it. */
+static bool is_kept(const struct check *of, struct spec_value value, struct bytes text)
+{
+    const struct catalog *c = &of->needs->control->context.catalog;
+    const struct service_spec *present = of->service ? service_spec(c, of->service) : NULL;
+
+    return present && (of->kept >> value.field->rule.needs & 1) &&
+           reaches_host(present, &value, text) && !spec_walk(present, differs, &value);
+}
+
+/* In the words of a service file, which differ from the names of some fields. */
+static const char *cause_of(const struct spec_value *value, struct bytes text, struct arena *mem)
+{
+    switch (value->field->rule.needs) {
+    case WIRE_NEEDS_HOST_USER:
+        return "user: remove that key, or write `user: auto`";
+    case WIRE_NEEDS_HOST_IMAGE:
+        return "its image";
+    case WIRE_NEEDS_SECRET:
+        return "its secrets";
+    case WIRE_NEEDS_NETWORK:
+        return "its networks";
+    case WIRE_NEEDS_INGRESS:
+        return "ingress";
+    case WIRE_NEEDS_VOLUME:
+        return arena_printf(mem, "the volume " BYTES_FMT, BYTES_ARG(text));
+    default:
+        break;
+    }
+    if (strcmp(value->top->name, "backup") == 0)
+        return "backup";
+    if (strcmp(value->top->name, "copies") == 0)
+        return "data.copies";
+    if (value->field->rule.needs == WIRE_NEEDS_HOST && text.len)
+        return arena_printf(mem, "mounting " BYTES_FMT " of the host", BYTES_ARG(text));
+    if (strcmp(value->top->name, "affinity") == 0)
+        return "place";
+    return value->field == value->top
+               ? value->top->name
+               : arena_printf(mem, "%s.%s", value->top->name, value->field->name);
+}
+
+static bool visit(void *arg, const struct spec_value *value)
+{
+    struct check *of = arg;
+    struct needs *n = of->needs;
+    struct bytes text = value->text ? *value->text : (struct bytes){0};
+    uint32_t before = n->count;
+
+    if (value->field->rule.needs == WIRE_NEEDS_NONE)
+        return true;
+    n->cause =
+        (struct need_cause){.service = of->spec->name, .what = cause_of(value, text, &n->mem)};
+    value_needs(of, value, text);
+    if (n->count > before && is_kept(of, *value, text))
+        n->count = before;
+    n->cause = (struct need_cause){0};
+    return true;
+}
+
+static void spec_needs(struct needs *n, const struct apply *request,
+                       const struct service_spec *spec, unsigned kept)
+{
+    const struct service *s = catalog_named(&n->control->context.catalog, spec->name);
+
+    spec_walk(
+        spec, visit,
+        &(struct check){.needs = n, .request = request, .spec = spec, .service = s, .kept = kept});
+}
+
+/* A name that the service has already tells the caller nothing new. */
+void needs_apply(struct needs *n, const struct apply *request)
+{
+    for (uint32_t i = 0; i < request->specs_n; i++) {
+        own_needs(n, &request->specs[i]);
+        spec_needs(n, request, &request->specs[i], KIND(SEE));
+    }
+}
+
+static bool is_unconfined(const struct service_spec *spec)
+{
+    return spec->network.mode == NETWORK_MODE_HOST && !spec->network.confined;
+}
+
+/* A rollback keeps the user id and the confinement of `kept`, which may be NULL. A container may have neither. */
+static bool ends_isolation(const struct service_spec *present, const struct service_spec *kept,
+                           const struct service_spec *former)
+{
+    return (own_users_is_shared(former) && !own_users_is_shared(present) &&
+            !(kept && kept->own_user)) ||
+           (is_unconfined(former) && !is_unconfined(present) && !(kept && kept->network.confined));
+}
+
+/* A rollback must not bring back a key that an administrator has removed. In a batch it starts from whatever version
+ * the service has by then. */
+void needs_rollback(struct needs *n, struct bytes service, const struct ulid *version)
+{
+    const struct catalog *c = &n->control->context.catalog;
+    const struct service *s = catalog_named(c, service);
+    const struct service_spec *present = s ? service_spec(c, s) : NULL;
+
+    if (!present || (!n->in_batch && revise_only_confirms(s, version)))
+        return;
+    struct draft r = {.control = n->control, .turn = n->turn};
+    const struct service_spec *former = revise_former(&r, s, version);
+
+    if (former) {
+        struct service_spec *spec = arena_alloc(&n->mem, sizeof(*spec));
+
+        wire_copy(&n->mem, &service_spec_struct, spec, former);
+        spec->name = service;
+        spec_needs(n, &(struct apply){0}, spec, ~CLAIM_KINDS);
+        n->cause = (struct need_cause){
+            .service = service,
+            .what = "a version that was not isolated from other teams: apply its file instead"};
+        if (ends_isolation(present, n->in_batch ? NULL : present, spec))
+            NEED_ALL(RUN, NODE);
+        n->cause = (struct need_cause){0};
+    }
+    draft_deinit(&r);
+}
+
+static bool visit_bus(void *arg, const struct spec_value *value)
+{
+    return !(BUS_KINDS >> value->field->rule.needs & 1) || visit(arg, value);
+}
+
+void needs_bus_key(struct needs *n, const struct service_spec *spec)
+{
+    own_needs(n, spec);
+    spec_walk(spec, visit_bus, &(struct check){.needs = n, .spec = spec});
+}

@@ -1,0 +1,197 @@
+#include "core/control/access/quotas.h"
+
+#include "core/control/catalog/service_status.h"
+#include "core/wire/gen/batch.h"
+
+struct usage {
+    uint64_t keys;
+    int64_t bytes;
+};
+
+static int64_t size_of(const struct row *row, struct arena *mem)
+{
+    struct key_row key = {0};
+    struct wire_error err;
+
+    (void)key_row_decode(&key, row->value, mem, &err);
+    return (int64_t)(row->key.len + key.value.len);
+}
+
+/* ---- keys ---- */
+
+static bool is_first_of_key(const struct change_keys *request, uint32_t at)
+{
+    uint32_t i = 0;
+
+    while (i < at && !bytes_equal(request->ops[i].key, request->ops[at].key))
+        i++;
+    return i == at;
+}
+
+/* At most: what a transaction deletes or writes twice is not taken off. */
+static struct usage growth(const struct turn *t, const struct change_keys *request,
+                           struct arena *mem)
+{
+    struct usage more = {0};
+
+    for (uint32_t i = 0; i < request->ops_n; i++) {
+        const struct key_op *op = &request->ops[i];
+
+        if (op->kind != KEY_OP_KIND_SET && op->kind != KEY_OP_KIND_CAS &&
+            op->kind != KEY_OP_KIND_LOCK && op->kind != KEY_OP_KIND_UNLOCK)
+            continue;
+        const struct row *held = state_get(t->state, TABLE_ID_KEY, op->key);
+
+        more.keys += !held;
+        more.bytes += (int64_t)(op->key.len + op->value.len);
+        if (held && is_first_of_key(request, i))
+            more.bytes -= size_of(held, mem);
+    }
+    return more;
+}
+
+/* Where its rules let it write keys; these may overlap. */
+static uint32_t list_places(const struct authority_subject *who, struct access_object **ret,
+                            struct arena *mem)
+{
+    uint32_t most = 0, n = 0;
+
+    for (uint32_t i = 0; i < who->roles_n; i++)
+        most += who->roles[i].row ? who->roles[i].row->rules_n : 0;
+    *ret = arena_array(mem, most, sizeof(**ret));
+    for (uint32_t i = 0; i < who->roles_n; i++) {
+        const struct role_row *role = who->roles[i].row;
+
+        for (uint32_t k = 0; role && k < role->rules_n; k++) {
+            const struct access_rule *rule = &role->rules[k];
+
+            if (rule->may >= ACCESS_RIGHT_WRITE && rule->on.kind == OBJECT_KIND_KEY)
+                (*ret)[n++] = rule->on;
+            else if (rule->may >= ACCESS_RIGHT_WRITE && rule->on.kind == OBJECT_KIND_ANY)
+                (*ret)[n++] = authority_all(OBJECT_KIND_KEY);
+        }
+    }
+    return n;
+}
+
+static bool has_key(const struct access_object *place, struct bytes key)
+{
+    return place->prefix ? bytes_starts(key, place->name) : bytes_equal(key, place->name);
+}
+
+/* A key counts at the first place that has it. */
+static struct usage usage_of(const struct turn *t, const struct authority_subject *who,
+                             struct arena *mem)
+{
+    struct access_object *places;
+    uint32_t n = list_places(who, &places, mem);
+    struct usage used = {0};
+
+    for (uint32_t i = 0; i < n; i++) {
+        const struct row *row = state_first(t->state, TABLE_ID_KEY, places[i].name);
+
+        for (; row && has_key(&places[i], row->key);
+             row = state_next(t->state, row, places[i].name)) {
+            uint32_t first = 0;
+
+            while (!has_key(&places[first], row->key))
+                first++;
+            if (first < i || !may(who, ACCESS_RIGHT_WRITE, authority_one(OBJECT_KIND_KEY, row->key),
+                                  /* why= */ NULL))
+                continue;
+            used.keys++;
+            used.bytes += who->limits.bytes ? size_of(row, mem) : 0;
+        }
+    }
+    return used;
+}
+
+static const char *keys_excess(const struct turn *t, struct bytes payload,
+                               const struct authority_subject *who, struct arena *mem)
+{
+    const struct access_limits *limits = &who->limits;
+    struct change_keys request;
+    struct wire_error err;
+
+    if (change_keys_decode(&request, payload, mem, &err))
+        return NULL;
+    struct usage more = growth(t, &request, mem);
+    bool by_keys = limits->keys && more.keys, by_bytes = limits->bytes && more.bytes > 0;
+    struct usage used = by_keys || by_bytes ? usage_of(t, who, mem) : (struct usage){0};
+
+    if (by_keys && used.keys + more.keys > limits->keys)
+        return arena_printf(
+            mem, "the roles of this token allow %u keys, and there are %llu: delete some",
+            (unsigned)limits->keys, (unsigned long long)used.keys);
+    if (by_bytes && (uint64_t)(used.bytes + more.bytes) > limits->bytes)
+        return arena_printf(
+            mem,
+            "the roles of this token allow %llu bytes of keys and values, and this would make %lld",
+            (unsigned long long)limits->bytes, (long long)used.bytes + more.bytes);
+    return NULL;
+}
+
+/* ---- services ---- */
+
+static uint32_t count_new(const struct catalog *all, const struct service_spec *specs, uint32_t n)
+{
+    uint32_t more = 0;
+
+    for (uint32_t i = 0; i < n; i++) {
+        const struct service *s = catalog_named(all, specs[i].name);
+
+        more += !s || !service_kept(all, s);
+    }
+    return more;
+}
+
+/* At most: what a batch removes, or applies twice, is not taken off. */
+static uint32_t count_created(const struct catalog *all, const struct incoming *in,
+                              struct arena *mem)
+{
+    struct submit_batch batch;
+    struct apply apply;
+    struct wire_error err;
+    uint32_t more = 0;
+
+    if (in->envelope->kind == WIRE_APPLY)
+        return apply_decode(&apply, in->payload, mem, &err)
+                   ? 0
+                   : count_new(all, apply.specs, apply.specs_n);
+    if (submit_batch_decode(&batch, in->payload, mem, &err))
+        return 0;
+    for (uint32_t i = 0; i < batch.steps_n; i++)
+        more += count_new(all, batch.steps[i].specs, batch.steps[i].specs_n);
+    return more;
+}
+
+static const char *services_excess(const struct catalog *all, const struct incoming *in,
+                                   const struct authority_subject *who, struct arena *mem)
+{
+    uint32_t more = count_created(all, in, mem), used = 0;
+    const struct service *s;
+
+    if (!more)
+        return NULL;
+    SERVICES_FOREACH(s, all)
+    {
+        used += service_kept(all, s) &&
+                may(who, ACCESS_RIGHT_RUN, authority_one(OBJECT_KIND_SERVICE, s->row.name),
+                    /* why= */ NULL);
+    }
+    if (used + more <= who->limits.services)
+        return NULL;
+    return arena_printf(mem, "the roles of this token allow %u services, and this would make %u",
+                        (unsigned)who->limits.services, (unsigned)(used + more));
+}
+
+const char *quotas_excess(const struct context *c, const struct turn *t, const struct incoming *in,
+                          const struct authority_subject *who, struct arena *mem)
+{
+    if (in->envelope->kind == WIRE_CHANGE_KEYS && (who->limits.keys || who->limits.bytes))
+        return keys_excess(t, in->payload, who, mem);
+    if ((in->envelope->kind == WIRE_APPLY || in->envelope->kind == WIRE_SUBMIT_BATCH) &&
+        who->limits.services)
+        return services_excess(&c->catalog, in, who, mem);
+    return NULL;
+}

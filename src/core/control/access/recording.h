@@ -1,0 +1,39 @@
+#ifndef KITH_CONTROL_RECORDING_H
+#define KITH_CONTROL_RECORDING_H
+/*
+ * Writes authorization decisions to the audit log (audit/audit.h).
+ *
+ * A refusal is written immediately. A change is written after its module has handled it, in the same step, so its line
+ * says `failed` if it was rejected immediately, and `allowed` otherwise. The messages and responses of that step wait
+ * until the line is on disk, even if another host writes the change itself.
+ *
+ * Lines contain names, never values. They have only the request fields that recording.c lists, and only the code of a
+ * failure, since its text may quote the request.
+ */
+#include "core/audit/audit_line.h"
+#include "core/state/turn.h"
+#include "core/wire/gen/access.h"
+
+struct audit;
+
+struct recording { /* a zeroed one is valid */
+    bool open;     /* a change is under way: */
+    struct audit_entry entry;
+    struct bytes *objects;
+    uint32_t objects_n, needed_n; /* all, and those that its rights are about */
+    uint64_t route, correlation;
+    size_t effects_from;
+    struct arena mem;
+};
+
+void recording_deinit(struct recording *r);
+
+/* Whether a change of this kind gets a line. */
+bool recording_wants(const struct audit *a, uint16_t kind);
+/* `in` is the request; of a refusal by HTTP, the message that tells of it. */
+void recording_take(struct recording *r, struct audit *a, struct turn *t, const struct incoming *in,
+                    const struct access_decision *says);
+/* The parts have done what they do about the request in this step. */
+void recording_finish(struct recording *r, struct audit *a, struct turn *t);
+
+#endif

@@ -1,0 +1,592 @@
+#include "core/control/access/required_permissions.h"
+
+#include "core/control/catalog/copy_rows.h"
+#include "core/control/catalog/restore_drill.h"
+#include "core/control/catalog/service_status.h"
+#include "core/control/catalog/snapshot_rows.h"
+#include "core/control/catalog/versions.h"
+#include "core/control/commands/batches.h"
+#include "core/control/commands/command_history.h"
+#include "core/control/commands/validate.h"
+#include "core/control/control_internal.h"
+#include "core/control/requests/find_instance.h"
+#include "core/control/services/bus.h"
+#include "core/control/services/bus_series.h"
+#include "core/wire/frame.h"
+#include "core/wire/gen/batch.h"
+#include "core/wire/gen/bridge.h"
+#include "core/wire/gen/flag.h"
+#include "core/wire/gen/health.h"
+#include "core/wire/gen/holder.h"
+#include "core/wire/gen/image.h"
+#include "core/wire/gen/push.h"
+#include "core/wire/gen/secret.h"
+#include "core/wire/image_reference.h"
+
+#include <string.h>
+
+static void add(struct needs *n, enum access_right right, struct access_object object)
+{
+    if (n->count == n->room) {
+        struct access_rule *former = n->items;
+        struct need_cause *causes = n->causes;
+
+        n->room = n->room ? 4 * n->room : 4;
+        n->items = arena_array(&n->mem, n->room, sizeof(*n->items));
+        n->causes = arena_array(&n->mem, n->room, sizeof(*n->causes));
+        if (former) {
+            memcpy(n->items, former, n->count * sizeof(*former));
+            memcpy(n->causes, causes, n->count * sizeof(*causes));
+        }
+    }
+    n->causes[n->count] = n->cause;
+    n->items[n->count++] = (struct access_rule){right, object};
+}
+
+/* A former name or an id is no way around the rules for a service's present name. Instances go on reporting, which is
+ * to write, under the name that they were started with. */
+void needs_add(struct needs *n, enum access_right right, struct access_object object)
+{
+    bool guarded = object.kind == OBJECT_KIND_SERVICE && !object.prefix &&
+                   (right == ACCESS_RIGHT_READ || right == ACCESS_RIGHT_RUN);
+    const struct service *s =
+        guarded ? catalog_meant(&n->control->context.catalog, object.name) : NULL;
+
+    add(n, right, object);
+    if (s && !bytes_equal(s->row.name, object.name))
+        add(n, right, authority_one(OBJECT_KIND_SERVICE, s->row.name));
+}
+
+void needs_owner(struct needs *n, enum object_kind kind, struct bytes name)
+{
+    n->cause.is_owner = true;
+    needs_add(n, ACCESS_RIGHT_RUN, authority_one(kind, name));
+    n->cause.is_owner = false;
+}
+
+void needs_here(struct needs *n, enum access_right right, enum object_kind kind)
+{
+    const struct context *c = &n->control->context;
+
+    needs_add(n, right, authority_one(kind, node_name(&c->catalog, &c->self)));
+}
+
+/* ---- names as people give them ---- */
+
+/* Up to the first slash; *rest is what is behind it. */
+static struct bytes first_part(struct bytes text, struct bytes *rest)
+{
+    const uint8_t *slash = text.len ? memchr(text.data, '/', text.len) : NULL;
+    size_t len = slash ? (size_t)(slash - text.data) : text.len;
+
+    *rest = slash ? bytes_of(slash + 1, text.len - len - 1) : (struct bytes){0};
+    return bytes_of(text.data, len);
+}
+
+/* Of a service, a slot of it, or an instance's id. */
+static struct bytes service_of(const struct needs *n, struct bytes what)
+{
+    const struct instance *i = find_instance(&n->control->context, what);
+    struct failed_instance failed;
+    struct bytes slot;
+    const struct service *s = i ? i->service : NULL;
+
+    if (!s && version_find_failed(n->turn->state, what, &failed))
+        s = catalog_get(&n->control->context.catalog, &failed.service);
+    return s ? s->row.name : first_part(what, &slot);
+}
+
+static struct bytes node_of(const struct needs *n, struct bytes name_or_id)
+{
+    const struct member *m = members_find(n->control->context.catalog.members, name_or_id);
+
+    return m && m->row ? m->row->name : name_or_id;
+}
+
+/* ---- services ---- */
+
+static void apply(struct needs *n, const void *request)
+{
+    const struct apply *r = request;
+
+    needs_apply(n, r);
+    if (!r->specs_n) /* even its rejection would be written down */
+        NEED_ALL(RUN, SERVICE);
+}
+
+static void plan(struct needs *n, const void *request)
+{
+    const struct get_plan *r = request;
+
+    apply(n, &(struct apply){.specs = r->specs, .specs_n = r->specs_n});
+}
+
+/* A snapshot has all volumes of the set. */
+static void copy_set_needs(struct needs *n, const struct volume *v)
+{
+    const struct volumes *all = &n->control->context.catalog.volumes;
+
+    for (uint32_t k = 0; v && k < all->count; k++) {
+        if (copy_set_has(v, &all->items[k]))
+            needs_volume(n, all->items[k].name, (struct bytes){0});
+    }
+}
+
+static void rollback_data_needs(struct needs *n, struct bytes service)
+{
+    const struct catalog *c = &n->control->context.catalog;
+    const struct service *s = catalog_find(c, service);
+
+    if (n->in_batch) /* its earlier steps may change the volumes */
+        NEED_ALL(RUN, ANY);
+    else if (s)
+        copy_set_needs(n, snapshot_volume_of(c, service_spec(c, s)));
+}
+
+static void change(struct needs *n, const void *request)
+{
+    const struct change *r = request;
+
+    switch (r->kind) {
+    case COMMAND_KIND_DRAIN:
+    case COMMAND_KIND_UNDRAIN:
+        NEED(RUN, NODE, node_of(n, r->node));
+        return;
+    case COMMAND_KIND_REBALANCE:
+        NEED_ALL(RUN, CLUSTER);
+        return;
+    case COMMAND_KIND_SCALE:
+    case COMMAND_KIND_STOP:
+    case COMMAND_KIND_START:
+    case COMMAND_KIND_RESTART:
+    case COMMAND_KIND_RM:
+    case COMMAND_KIND_ROLLBACK:
+    case COMMAND_KIND_MOVE:
+    case COMMAND_KIND_DROP_DATA:
+    case COMMAND_KIND_RESIZE:
+        NEED(RUN, SERVICE, r->service);
+        if (r->cascade)
+            NEED_ALL(RUN, SERVICE);
+        if (r->kind == COMMAND_KIND_ROLLBACK)
+            needs_rollback(n, r->service, &r->version);
+        if (r->with_data)
+            rollback_data_needs(n, r->service);
+        return;
+    case COMMAND_KIND_RENAME:
+        NEED(RUN, SERVICE, r->service);
+        NEED(RUN, SERVICE, r->name);
+        if (bytes_starts(r->name, bytes_str(OWN_SERVICES)))
+            NEED_ALL(RUN, ANY);
+        return;
+    default: /* stop_all; and undo, collect and migrate, which may be about any row */
+        NEED_ALL(RUN, ANY);
+    }
+}
+
+/* The keys that it would bring back cannot be checked now. */
+static void unbound_rollback(struct needs *n, struct bytes service)
+{
+    n->cause = (struct need_cause){
+        .service = service,
+        .what = "a rollback under a name that it gets only later: roll back after the batch"};
+    NEED_ALL(RUN, ANY);
+    n->cause = (struct need_cause){0};
+}
+
+static void batch(struct needs *n, const void *request)
+{
+    const struct submit_batch *r = request;
+
+    n->in_batch = true;
+    for (uint32_t i = 0; i < r->steps_n; i++) {
+        const struct batch_step *step = &r->steps[i];
+
+        if (step->change)
+            change(n, step->change);
+        else
+            apply(n, &(struct apply){.specs = step->specs, .specs_n = step->specs_n});
+        if (step->change && step->change->kind == COMMAND_KIND_ROLLBACK &&
+            !batch_service(&n->control->context.catalog, r, i))
+            unbound_rollback(n, step->change->service);
+    }
+    if (!r->steps_n)
+        NEED_ALL(RUN, SERVICE);
+}
+
+/* `kith move --wait` follows its command, which names only the service and hosts. */
+static void commands(struct needs *n, const void *request)
+{
+    const struct get_commands *r = request;
+    const struct service *s = NULL;
+    struct command_row row;
+
+    if (command_read(n->turn->state, &r->id, &row, &n->mem) && row.kind == COMMAND_KIND_MOVE &&
+        row.services_n == 1)
+        s = catalog_get(&n->control->context.catalog, &row.services[0]);
+    if (s && s->known && validate_may(n->who, ACCESS_RIGHT_RUN, s->row.name))
+        NEED(RUN, SERVICE, s->row.name);
+    else
+        NEED_ALL(SEE, CLUSTER);
+}
+
+/* With a host, that host checks that the output is the named service's. An earlier release does not, but it serves only
+ * the instances that the cluster lists. */
+static void logs(struct needs *n, const void *request)
+{
+    const struct get_logs *r = request;
+    struct bytes service = service_of(n, r->instance);
+    bool is_listed = !bytes_equal(service, r->instance);
+
+    if (ulid_is_zero(&r->node) || is_listed)
+        NEED(READ, SERVICE, service);
+    if (ulid_is_zero(&r->node))
+        return;
+    if (r->service.len)
+        NEED(READ, SERVICE, r->service);
+    else
+        NEED_ALL(READ, SERVICE);
+}
+
+static void stored_logs(struct needs *n, const void *request)
+{
+    struct bytes slot;
+    struct ulid instance;
+    struct bytes service = log_list_service(
+        &n->control->context, ((const struct list_logs *)request)->of, &slot, &instance);
+
+    if (service.len)
+        NEED(READ, SERVICE, service);
+    else
+        NEED_ALL(READ, SERVICE);
+}
+
+static void exec(struct needs *n, const void *request)
+{
+    const struct exec *r = request;
+
+    if (r->daemon) /* and no right on a service that happens to be called kithd */
+        NEED_ALL(RUN, AGENT);
+    else
+        NEED(RUN, SERVICE, service_of(n, r->instance));
+    if (r->connect)
+        needs_forward(n, r->instance, r->connect);
+}
+
+static void check_now(struct needs *n, const void *request)
+{
+    NEED(WRITE, SERVICE, service_of(n, ((const struct check_now *)request)->what));
+}
+
+/* A list of all is sifted; who asks for one is told why he gets none. */
+static void services(struct needs *n, const void *request)
+{
+    struct bytes name = ((const struct get_services *)request)->service;
+    const struct service *s = catalog_meant(&n->control->context.catalog, name);
+
+    if (name.len)
+        NEED(SEE, SERVICE, s ? s->row.name : name);
+}
+
+static void why(struct needs *n, const void *request)
+{
+    NEED(SEE, SERVICE, service_of(n, ((const struct get_why *)request)->what));
+}
+
+/* The score of a host, or of the cluster, tells of all services. */
+static void health(struct needs *n, const void *request)
+{
+    const struct catalog *all = &n->control->context.catalog;
+    struct bytes of = ((const struct get_health *)request)->of;
+
+    if (!of.len || (!catalog_find(all, of) && members_find(all->members, of)))
+        NEED_ALL(SEE, CLUSTER);
+    else
+        NEED(SEE, SERVICE, service_of(n, of));
+}
+
+static void history(struct needs *n, const void *request)
+{
+    const struct get_history *r = request;
+
+    for (uint32_t i = 0; i < r->series_n; i++) {
+        struct bytes rest, kind = first_part(r->series[i], &rest), name = first_part(rest, &rest);
+        bool bus = bus_series_is(r->series[i]), one = name.len && !memchr(name.data, '*', name.len);
+        enum object_kind of = bus ? OBJECT_KIND_STREAM : OBJECT_KIND_SERVICE;
+
+        if (bus || bytes_equal_str(kind, "service") || bytes_equal_str(kind, "instance"))
+            needs_add(n, ACCESS_RIGHT_SEE, one ? authority_one(of, name) : authority_all(of));
+        else
+            NEED_ALL(SEE, CLUSTER);
+        if (bytes_equal_str(kind, "*") &&
+            catalog_find(&n->control->context.catalog, bytes_str(BUS_SERVICE)))
+            NEED_ALL(SEE, STREAM);
+    }
+    if (!r->series_n)
+        NEED_ALL(SEE, CLUSTER);
+}
+
+/* Its key is the service's own, for good; the other one may do everything there, and no token gets it. */
+static void bus(struct needs *n, const void *request)
+{
+    const struct get_bus *r = request;
+    const struct catalog *all = &n->control->context.catalog;
+    const struct service *s = catalog_find(all, r->service);
+    const struct service_spec *spec = s ? service_spec(all, s) : NULL;
+
+    if (spec)
+        needs_bus_key(n, spec);
+    else if (r->service.len || !n->who->token)
+        NEED_ALL(RUN, ANY);
+}
+
+static void bus_key(struct needs *n, const void *request)
+{
+    const struct get_bus_key *r = request;
+
+    for (uint32_t i = 0; i < r->needs_n; i++)
+        needs_add(n, r->needs[i].may, r->needs[i].on);
+}
+
+static void change_volume(struct needs *n, const void *request)
+{
+    const struct change_volume *r = request;
+
+    if (r->name.len)
+        needs_volume(n, r->name, r->stack);
+    if (r->from.len) /* a clone reveals its data */
+        needs_volume(n, r->from, (struct bytes){0});
+    if (r->stack.len || !r->name.len)
+        NEED(RUN, STACK, r->stack);
+}
+
+static void change_volume_snapshot(struct needs *n, const void *request)
+{
+    const struct change_volume_snapshot *r = request;
+
+    needs_volume(n, r->volume, (struct bytes){0});
+    copy_set_needs(n, volumes_find(&n->control->context.catalog.volumes, r->volume));
+}
+
+static void get_volume_snapshots(struct needs *n, const void *request)
+{
+    const struct get_volume_snapshots *r = request;
+    const struct volume *v = volumes_find(&n->control->context.catalog.volumes, r->volume);
+
+    if (v && v->stack.len)
+        NEED(SEE, STACK, v->stack);
+    else if (v && v->service.len)
+        NEED(SEE, SERVICE, v->service);
+    else
+        NEED_ALL(SEE, SERVICE);
+}
+
+static void get_backups(struct needs *n, const void *request)
+{
+    const struct get_backups *r = request;
+
+    if (r->service.len)
+        NEED(READ, SERVICE, r->service);
+}
+
+/* A former name stands for the service that has it now. The repository has the name that was given. */
+static void backup_source_needs(struct needs *n, enum access_right right, struct bytes service,
+                                struct bytes from)
+{
+    const struct catalog *c = &n->control->context.catalog;
+    const struct service *s = catalog_find(c, service);
+    struct bytes origin = restore_drill_origin(s ? service_spec(c, s) : NULL);
+
+    needs_add(n, right, authority_one(OBJECT_KIND_SERVICE, s ? s->row.name : service));
+    if (origin.len) /* its target and password may be used */
+        needs_add(n, right, authority_one(OBJECT_KIND_SERVICE, arena_bytes(&n->mem, origin)));
+    if (from.len)
+        needs_add(n, right, authority_one(OBJECT_KIND_SERVICE, from));
+}
+
+static void get_snapshots(struct needs *n, const void *request)
+{
+    const struct get_snapshots *r = request;
+
+    backup_source_needs(n, ACCESS_RIGHT_READ, r->service, r->from);
+}
+
+/* Other services that mount its volumes are paused or stopped. */
+static void backup_volume_needs(struct needs *n, struct bytes service)
+{
+    const struct catalog *c = &n->control->context.catalog;
+    const struct service *s = catalog_find(c, service);
+    const struct service_spec *spec = s ? service_spec(c, s) : NULL;
+
+    if (!spec)
+        return;
+    VOLUME_MOUNTS_FOREACH (m, spec) {
+        if (!m->read_only)
+            needs_volume(n, arena_bytes(&n->mem, m->volume), spec->stack.name);
+    }
+}
+
+static void start_backup(struct needs *n, const void *request)
+{
+    const struct start_backup *r = request;
+
+    backup_source_needs(n, ACCESS_RIGHT_RUN, r->service, (struct bytes){0});
+    backup_volume_needs(n, r->service);
+}
+
+static void restore_backup(struct needs *n, const void *request)
+{
+    const struct restore_backup *r = request;
+
+    backup_source_needs(n, ACCESS_RIGHT_RUN, r->service, r->from);
+    backup_volume_needs(n, r->service);
+}
+
+static void put_blob(struct needs *n, const void *request)
+{
+    const struct put_blob *r = request;
+
+    if (r->stack.len)
+        NEED(RUN, STACK, r->stack);
+    else if (r->service.len)
+        NEED(RUN, SERVICE, r->service);
+    else
+        NEED_ALL(RUN, SERVICE);
+}
+
+/* The hosts read images with their own credentials, so this needs what running them needs. */
+static void resolve_images(struct needs *n, const void *request)
+{
+    const struct resolve_images *r = request;
+
+    put_blob(n, &(struct put_blob){.stack = r->stack, .service = r->service});
+    for (uint32_t i = 0; i < r->references_n; i++) {
+        if (bytes_starts(r->references[i], bytes_str("oci:")))
+            NEED_ALL(RUN, NODE);
+    }
+}
+
+static void get_pushed(struct needs *n, const void *request)
+{
+    const struct get_pushed *r = request;
+
+    put_blob(n, &(struct put_blob){.stack = r->stack, .service = r->service});
+    for (uint32_t i = 0; i < r->names_n; i++)
+        needs_pushed_image(n, r->names[i]);
+}
+
+/* A tag of the cluster decides what the services of every team get. */
+static void change_pushed(struct needs *n, struct bytes reference)
+{
+    if (image_reference_owner(reference).name.len) {
+        needs_pushed_image(n, reference);
+        return;
+    }
+    NEED_ALL(RUN, SERVICE);
+    NEED_ALL(RUN, STACK);
+}
+
+static void push_image(struct needs *n, const void *request)
+{
+    change_pushed(n, ((const struct push_image *)request)->reference);
+}
+
+static void put_layer(struct needs *n, const void *request)
+{
+    change_pushed(n, ((const struct put_layer *)request)->reference);
+}
+
+static void untag_image(struct needs *n, const void *request)
+{
+    change_pushed(n, ((const struct untag_image *)request)->reference);
+}
+
+/* ---- the rest ---- */
+
+static void put_flags(struct needs *n, const void *request)
+{
+    const struct put_flags *r = request;
+
+    for (uint32_t i = 0; i < r->flags_n; i++)
+        NEED(WRITE, FLAG, r->flags[i].name);
+}
+
+/* Where they are sent to may be a secret. */
+static void alert_rules(struct needs *n, const void *request)
+{
+    bool put = ((const struct get_alert_rules *)request)->put;
+
+    needs_add(n, put ? ACCESS_RIGHT_READ : ACCESS_RIGHT_SEE, authority_all(OBJECT_KIND_CLUSTER));
+}
+
+/* They show the values that have lost. */
+static void conflicts(struct needs *n, const void *request)
+{
+    (void)request;
+    NEED_ALL(READ, CLUSTER);
+    NEED_ALL(READ, KEY);
+    NEED_ALL(READ, SERVICE);
+    NEED_ALL(READ, FLAG);
+    NEED_ALL(SEE, SECRET);
+}
+
+/* About himself anybody may ask, and anybody may give up his own token. */
+static void ask_may(struct needs *n, const void *request)
+{
+    if (((const struct ask_may *)request)->who.len)
+        NEED_ALL(READ, ACCESS);
+}
+
+static void revoke_token(struct needs *n, const void *request)
+{
+    if (((const struct revoke_token *)request)->token.len)
+        NEED_ALL(GRANT, ACCESS);
+}
+
+/* ---- all kinds ---- */
+
+/* The `permission` of a message in proto/. */
+struct request_permission {
+    enum wire_kind kind;
+    enum { SCOPE_NONE, SCOPE_ALL, SCOPE_HOST, SCOPE_NAMED, SCOPE_FUNCTION } scope;
+    enum access_right right;
+    enum object_kind object;
+    size_t name_at; /* SCOPE_NAMED: the offset of the field that names the object */
+    void (*find)(struct needs *n, const void *request); /* SCOPE_FUNCTION */
+};
+
+#include "core/wire/gen/permissions.inc"
+
+static enum needs_result read_request(struct needs *n, const struct request_permission *p,
+                                      const struct incoming *in, struct wire_error *err)
+{
+    const struct wire_struct *type = frame_kind(p->kind)->type;
+    uint8_t *request = arena_alloc(&n->mem, type->size);
+
+    if (wire_decode(request, type, in->payload, &n->mem, err) != 0)
+        return NEEDS_UNREADABLE;
+    if (p->scope == SCOPE_FUNCTION)
+        p->find(n, request);
+    else
+        needs_add(n, p->right, authority_one(p->object, wire_load_bytes(request + p->name_at)));
+    return NEEDS_FOUND;
+}
+
+enum needs_result needs_find(struct needs *n, const struct incoming *in, struct wire_error *err)
+{
+    const struct request_permission *p = permissions;
+    const struct request_permission *end = p + sizeof(permissions) / sizeof(permissions[0]);
+
+    while (p < end && p->kind != in->envelope->kind)
+        p++;
+    if (p == end) {
+        NEED_ALL(GRANT, ANY);
+        return NEEDS_UNTAUGHT;
+    }
+    if (p->scope == SCOPE_ALL)
+        needs_add(n, p->right, authority_all(p->object));
+    else if (p->scope == SCOPE_HOST)
+        needs_here(n, p->right, p->object);
+    else if (p->scope != SCOPE_NONE)
+        return read_request(n, p, in, err);
+    return NEEDS_FOUND;
+}

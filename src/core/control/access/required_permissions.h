@@ -1,0 +1,96 @@
+#ifndef KITH_CONTROL_REQUEST_NEEDS_H
+#define KITH_CONTROL_REQUEST_NEEDS_H
+/*
+ * The permissions that each request needs, and on which objects. The `permission` of a message in proto/
+ * declares them, or names a function of this module that derives them from the request. A message that users cannot
+ * send has no declaration, and needs every permission.
+ *
+ * A list request needs no permission if its response is filtered (core/auth/response_filter.h).
+ */
+#include "core/auth/authority.h"
+#include "core/state/turn.h"
+#include "core/wire/gen/client.h"
+
+struct control;
+struct service;
+
+/* What a permission is needed for. A zeroed one: the request itself. */
+struct need_cause {
+    const char *what; /* such as "artifact.url" */
+    struct bytes service;
+    /* The request did not name the object, so only a caller that may see it learns its name. */
+    bool is_owner;
+};
+
+struct needs {
+    struct control *control;
+    struct turn *turn;
+    const struct authority_subject *who;
+    struct access_rule *items; /* in mem; their names there, or in the request */
+    struct need_cause *causes; /* of each item */
+    struct need_cause cause;   /* of those that are added next */
+    uint32_t count, room;
+    bool in_batch;
+    struct arena mem;
+};
+
+enum needs_result { NEEDS_FOUND, NEEDS_UNTAUGHT, NEEDS_UNREADABLE };
+
+enum needs_result needs_find(struct needs *n, const struct incoming *in, struct wire_error *err);
+
+/* -- between required_permissions.c and the files needs_*.c -- */
+
+/* The services that Kith runs for itself get keys to all of the message bus. */
+#define OWN_SERVICES "kith-"
+
+/* For a `struct needs *n`. */
+#define NEED(right, kind, name)                                                                    \
+    needs_add(n, ACCESS_RIGHT_##right, authority_one(OBJECT_KIND_##kind, name))
+#define NEED_ALL(right, kind) needs_add(n, ACCESS_RIGHT_##right, authority_all(OBJECT_KIND_##kind))
+
+void needs_add(struct needs *n, enum access_right right, struct access_object object);
+/* `run` on the service or stack that owns something that the request names. */
+void needs_owner(struct needs *n, enum object_kind kind, struct bytes name);
+/* On this peer's own host, as a node, an agent or the place of sessions. */
+void needs_here(struct needs *n, enum access_right right, enum object_kind kind);
+
+/* needs_spec.c: what the keys of specifications need, by `needs` in proto/service.toml. */
+void needs_apply(struct needs *n, const struct apply *request);
+void needs_rollback(struct needs *n, struct bytes service, const struct ulid *version);
+/* For running it. Nothing, unless it was pushed for a stack or a service. */
+void needs_pushed_image(struct needs *n, struct bytes reference);
+void needs_bus_key(struct needs *n, const struct service_spec *spec);
+void needs_volume(struct needs *n, struct bytes name, struct bytes own_stack);
+/* For a name that starts with `stack` and the separator: `run` on each longer stack whose prefix it has too. */
+void needs_longer_stacks(struct needs *n, struct bytes stack, struct bytes name, char separator);
+
+/* needs_network.c. What joining its networks needs, and what listing one of them needs. */
+void needs_networks(struct needs *n, const struct service_spec *spec);
+void needs_network_name(struct needs *n, struct bytes stack, const struct network_use *use);
+/* For all fixed and published ports of `spec`. `s` is its service; NULL: it is new. */
+void needs_ports(struct needs *n, const struct service *s, const struct service_spec *spec);
+/* For one of its ingress names. */
+void needs_ingress(struct needs *n, const struct service *s, const struct service_spec *spec,
+                   struct bytes host);
+/* For an IP address or host name that the daemon connects to on behalf of a service. */
+void needs_address(struct needs *n, struct bytes host);
+void needs_url(struct needs *n, struct bytes url);
+void needs_forward(struct needs *n, struct bytes instance, uint16_t port);
+
+/* `request` is the decoded message of each. */
+void needs_register(struct needs *n, const void *request);
+void needs_register_all(struct needs *n, const void *request);
+void needs_deregister(struct needs *n, const void *request);
+void needs_report(struct needs *n, const void *request);
+void needs_check(struct needs *n, const void *request);
+void needs_maintain(struct needs *n, const void *request);
+void needs_put_query(struct needs *n, const void *request);
+void needs_drop_query(struct needs *n, const void *request);
+void needs_keys(struct needs *n, const void *request);
+void needs_remote_keys(struct needs *n, const void *request);
+void needs_renew_session(struct needs *n, const void *request);
+void needs_end_session(struct needs *n, const void *request);
+void needs_publish(struct needs *n, const void *request);
+void needs_subscribe(struct needs *n, const void *request);
+
+#endif

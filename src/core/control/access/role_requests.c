@@ -1,0 +1,231 @@
+/* Roles are put, removed and listed. */
+#include "core/auth/access_text.h"
+#include "core/control/access/access_requests.h"
+#include "core/control/catalog/realm_rows.h"
+#include "core/control/common/reply.h"
+#include "core/control/services/name_rules.h"
+#include "lib/base/name_index.h"
+
+/* ---- somebody has to be left who may grant ---- */
+
+/* Whether a good token of `tokens` may, by the roles of `roles`. */
+static bool some_token_grants(const struct rolebook *tokens, const struct rolebook *roles,
+                              kith_time wall_us)
+{
+    for (const struct rolebook_entry *e = rolebook_first(tokens, TABLE_ID_TOKEN); e;
+         e = rolebook_next(e)) {
+        if (token_grants(&e->token, roles, wall_us))
+            return true;
+    }
+    return false;
+}
+
+/* A role as it is to be. */
+struct role_change {
+    struct bytes name;
+    struct bytes value; /* empty: removed */
+};
+
+static bool takes_last_grant(const struct access_ask *a, const struct role_change *changes,
+                             uint32_t n)
+{
+    const struct rolebook *now = &a->context->rolebook;
+    struct rolebook then = {0};
+    struct row row = {0};
+
+    if (!some_token_grants(now, now, a->turn->wall_us))
+        return false;
+    while (state_walk(a->turn->state, TABLE_ID_ROLE, &row))
+        rolebook_take(&then, TABLE_ID_ROLE, row.key, row.value);
+    for (uint32_t i = 0; i < n; i++)
+        rolebook_take(&then, TABLE_ID_ROLE, changes[i].name, changes[i].value);
+    bool takes = !some_token_grants(now, &then, a->turn->wall_us);
+
+    rolebook_deinit(&then);
+    return takes;
+}
+
+/* It would be overwritten by the next copy. True: the answer says so. */
+static bool is_copy(struct access_ask *a, struct bytes role)
+{
+    struct realm of;
+
+    if (!realm_rows_rest_role(a->turn->state, role, &of, &a->mem))
+        return false;
+    turn_fail(a->turn, a->in, FAIL_CODE_REJECTED,
+              "the role " BYTES_FMT " belongs to the realm " BYTES_FMT
+              ", which is not active here: change it in " BYTES_FMT ", or see `kith standby`",
+              BYTES_ARG(role), BYTES_ARG(of.name), BYTES_ARG(of.row.bridge));
+    return true;
+}
+
+/* False: they are refused, and the answer says so. */
+static bool write_changes(struct access_ask *a, const struct role_change *changes, uint32_t n,
+                          bool force)
+{
+    for (uint32_t i = 0; i < n; i++) {
+        if (is_copy(a, changes[i].name))
+            return false;
+    }
+    if ((!force || a->in->rights->token) && takes_last_grant(a, changes, n)) {
+        turn_fail(
+            a->turn, a->in, FAIL_CODE_REJECTED,
+            "no token would be left with the grant permission: give it to another token first. With an operator's key or at the daemon's socket, --force overrides this");
+        return false;
+    }
+    for (uint32_t i = 0; i < n; i++) {
+        if (access_write(a->turn, TABLE_ID_ROLE, changes[i].name, changes[i].value) == 0)
+            continue;
+        turn_fail(a->turn, a->in, FAIL_CODE_NOT_READY, BYTES_FMT " cannot be written now",
+                  BYTES_ARG(changes[i].name));
+        return false;
+    }
+    return true;
+}
+
+/* ---- put ---- */
+
+/* NULL, or why this role cannot be. `requested` has the first role of each name in the request. */
+static const char *vet(struct access_ask *a, const struct name_index *requested,
+                       const struct role_row *role)
+{
+    const char *why = access_check_role_name(role->name);
+
+    if (!why && name_index_find(requested, role->name) != role)
+        why = "it is defined twice";
+    for (uint32_t i = 0; !why && i < role->rules_n; i++) {
+        if (role->rules[i].on.kind == OBJECT_KIND_STACK &&
+            members_feature(a->context->catalog.members) < FEATURE_STACKS)
+            why = "hosts with an earlier version of Kith do not support stacks: upgrade them first";
+    }
+    for (uint32_t i = 0; !why && i < role->includes_n; i++) {
+        if (!rolebook_knows_role(&a->context->rolebook, role->includes[i]) &&
+            !name_index_find(requested, role->includes[i]))
+            why = arena_printf(&a->mem, "there is no role " BYTES_FMT " to include",
+                               BYTES_ARG(role->includes[i]));
+    }
+    return why ? why : name_rules_validate(&a->context->catalog, role, &a->mem);
+}
+
+static struct bytes value_of(struct access_ask *a, struct role_row role)
+{
+    const struct rolebook_entry *held =
+        rolebook_find(&a->context->rolebook, TABLE_ID_ROLE, role.name);
+    struct buf value = {0};
+
+    role.changed_ms = a->turn->wall_us / KITH_MS;
+    role.made_ms = held ? held->role.made_ms : role.changed_ms;
+    role_row_encode(&value, &role);
+    struct bytes kept = arena_bytes(&a->mem, buf_bytes(&value));
+
+    buf_deinit(&value);
+    return kept;
+}
+
+void roles_put(struct access_ask *a, const void *request)
+{
+    const struct put_roles *r = request;
+    struct role_change *changes = arena_array(&a->mem, r->roles_n, sizeof(*changes));
+    uint32_t count = a->context->rolebook.roles_n;
+    struct name_index requested = {0};
+
+    for (uint32_t i = 0; i < r->roles_n; i++)
+        (void)name_index_add(&requested, r->roles[i].name, &r->roles[i], &a->mem);
+    for (uint32_t i = 0; i < r->roles_n; i++) {
+        const char *why = vet(a, &requested, &r->roles[i]);
+
+        if (why) {
+            turn_fail(a->turn, a->in, FAIL_CODE_REJECTED, "role " BYTES_FMT ": %s",
+                      BYTES_ARG(r->roles[i].name), why);
+            return;
+        }
+        changes[i] = (struct role_change){r->roles[i].name, value_of(a, r->roles[i])};
+        count += !rolebook_find(&a->context->rolebook, TABLE_ID_ROLE, changes[i].name);
+    }
+    if (!r->roles_n)
+        turn_fail(a->turn, a->in, FAIL_CODE_BAD_REQUEST, "the request has no roles");
+    else if (count > ROLES_MAX && count > a->context->rolebook.roles_n)
+        turn_fail(a->turn, a->in, FAIL_CODE_REJECTED, "a cluster has %u roles at most", ROLES_MAX);
+    else if (!write_changes(a, changes, r->roles_n, r->force))
+        return;
+    else if (r->roles_n == 1)
+        access_done(a, &r->ack, "the role " BYTES_FMT " is in effect", BYTES_ARG(changes[0].name));
+    else
+        access_done(a, &r->ack, "%u roles are in effect", (unsigned)r->roles_n);
+}
+
+/* ---- removed and listed ---- */
+
+static void not_found(struct access_ask *a, struct bytes name)
+{
+    turn_fail(a->turn, a->in, FAIL_CODE_NOT_FOUND,
+              "there is no role " BYTES_FMT ": `kith role list` lists them", BYTES_ARG(name));
+}
+
+/* Or they would have whatever role is given this name later. One that goes by its name is there without a row. */
+static void take_from_holders(struct access_ask *a, const struct drop_role *r)
+{
+    bool stays = rolebook_knows_role(&(struct rolebook){0}, r->name);
+    uint32_t n = stays ? 0 : tokens_take_role(a, r->name);
+
+    access_done(
+        a, &r->ack, "the role " BYTES_FMT " is removed%s", BYTES_ARG(r->name),
+        n ? arena_printf(&a->mem, ", and taken from %u token%s", (unsigned)n, n > 1 ? "s" : "")
+          : "");
+}
+
+void roles_drop(struct access_ask *a, const void *request)
+{
+    const struct drop_role *r = request;
+
+    if (rolebook_ready_made_named(r->name))
+        turn_fail(a->turn, a->in, FAIL_CODE_REJECTED, "role " BYTES_FMT ": %s", BYTES_ARG(r->name),
+                  access_check_role_name(r->name));
+    else if (!rolebook_find(&a->context->rolebook, TABLE_ID_ROLE, r->name))
+        not_found(a, r->name);
+    else if (write_changes(a, &(struct role_change){.name = r->name}, 1, r->force))
+        take_from_holders(a, r);
+}
+
+static uint32_t list_all(const struct rolebook *rolebook, struct role_row *ret, uint32_t room)
+{
+    uint32_t n = 0;
+
+    for (; rolebook_ready_made(n); n++)
+        ret[n] = *rolebook_ready_made(n);
+    for (const struct rolebook_entry *e = rolebook_first(rolebook, TABLE_ID_ROLE); e && n < room;
+         e = rolebook_next(e)) {
+        ret[n] = e->role;
+        ret[n++].source = (struct bytes){0}; /* its rules say the same */
+    }
+    return n;
+}
+
+void roles_answer(struct access_ask *a, const void *request)
+{
+    const struct get_roles *r = request;
+    const struct rolebook *rolebook = &a->context->rolebook;
+    uint32_t room = rolebook->roles_n + ROLEBOOK_READY_MADE;
+    struct authority_subject who;
+    struct buf out = {0};
+
+    if (room > ROLE_LIST_ROLES_MAX_ITEMS)
+        room = ROLE_LIST_ROLES_MAX_ITEMS;
+    if (r->name.len && !rolebook_knows_role(rolebook, r->name)) {
+        not_found(a, r->name);
+        return;
+    }
+    struct role_row *items = arena_array(&a->mem, room, sizeof(*items));
+    struct role_list says = {.roles = items, .roles_n = 1};
+
+    if (r->name.len) {
+        rolebook_subject(rolebook, r->name, &r->name, 1, &who);
+        items[0] =
+            who.roles[0].row ? *who.roles[0].row : authority_role_shown(&who.roles[0], &a->mem);
+    } else {
+        says.roles_n = list_all(rolebook, items, room);
+    }
+    role_list_encode(&out, &says);
+    reply_send(a->turn, a->in, WIRE_ROLE_LIST, &out);
+    buf_deinit(&out);
+}

@@ -1,0 +1,264 @@
+/* Tokens are made, changed, revoked and listed. */
+#include "core/control/access/access_requests.h"
+#include "core/control/common/reply.h"
+#include "core/wire/text.h"
+
+#include <stdlib.h>
+
+enum { MAJOR_GOOD, MAJOR_REVOKED, MAJOR_GONE };
+
+#define UUID_LEN (sizeof(struct bearer_uuid) - 1)
+
+static int write_token(struct turn *t, struct bytes hash, const struct token_row *token)
+{
+    struct buf value = {0};
+
+    token_row_encode(&value, token);
+    int r = state_put(t->state, TABLE_ID_TOKEN, hash, buf_bytes(&value),
+                      token->revoked_ms ? MAJOR_REVOKED : MAJOR_GOOD,
+                      token->expires_ms ? token->expires_ms + TOKEN_KEPT_MS : 0);
+
+    buf_deinit(&value);
+    return r;
+}
+
+static void encode_list(struct access_ask *a, const struct token_row *tokens, uint32_t n,
+                        struct buf *out)
+{
+    struct token_list says = {.tokens = tokens,
+                              .tokens_n = n,
+                              .cluster = a->context->place.cluster,
+                              .ring_public = a->context->place.ring_public};
+
+    token_list_encode(out, &says);
+}
+
+/* ---- made and changed ---- */
+
+/* Those that are revoked give way when there is no room. */
+static bool make_room(struct access_ask *a)
+{
+    const struct rolebook *rolebook = &a->context->rolebook;
+    uint32_t count = rolebook->tokens_n;
+
+    if (count < TOKENS_MAX)
+        return true;
+    for (const struct rolebook_entry *e = rolebook_first(rolebook, TABLE_ID_TOKEN); e;
+         e = rolebook_next(e)) {
+        if (rolebook_token_state(&e->token, a->turn->wall_us) != BEARER_GOOD)
+            count -= state_delete(a->turn->state, TABLE_ID_TOKEN, e->key, MAJOR_GONE) == 0;
+    }
+    return count < TOKENS_MAX;
+}
+
+/* NULL, or why it cannot have them. */
+static const char *vet_roles(struct access_ask *a, const struct token_row *token)
+{
+    const struct rolebook *rolebook = &a->context->rolebook;
+    struct authority_subject who;
+
+    for (uint32_t i = 0; i < token->roles_n; i++) {
+        if (!rolebook_knows_role(rolebook, token->roles[i]))
+            return arena_printf(&a->mem,
+                                "there is no role " BYTES_FMT ": `kith role list` lists them",
+                                BYTES_ARG(token->roles[i]));
+    }
+    if (!rolebook_subject(rolebook, token->name, token->roles, token->roles_n, &who))
+        return "a token has at most 128 roles, counting included roles";
+    return NULL;
+}
+
+/* NULL, or why there cannot be such a one. */
+static const char *fill_new(struct access_ask *a, const struct put_token *r, struct token_row *ret)
+{
+    struct bytes hash = bytes_of(r->hash.b, sizeof(r->hash.b));
+    int64_t now_ms = a->turn->wall_us / KITH_MS;
+
+    *ret = r->token;
+    ret->made_ms = ret->changed_ms = now_ms;
+    ret->made_by = wire_text_clip(a->in->who.name, TOKEN_ROW_MADE_BY_MAX);
+    ret->revoked_ms = 0;
+    if (r->lasts_ms)
+        ret->expires_ms = now_ms + (int64_t)r->lasts_ms;
+    if (!ret->accessor.len)
+        ret->accessor = arena_bytes(&a->mem, bytes_str(bearer_uuid(hash).s));
+    else if (ret->accessor.len != UUID_LEN ||
+             rolebook_accessor(&a->context->rolebook, ret->accessor))
+        return "its accessor is not a UUID, or belongs to another token";
+    if (ret->expires_ms && ret->expires_ms <= now_ms)
+        return "it would have expired already";
+    if (state_held(a->turn->state, TABLE_ID_TOKEN, hash) ||
+        rolebook_find(&a->context->rolebook, TABLE_ID_APP_TOKEN, hash))
+        return "a current or previous token has this secret";
+    if (!make_room(a))
+        return arena_printf(&a->mem, "a cluster has %u tokens at most: revoke some", TOKENS_MAX);
+    return NULL;
+}
+
+static const char *fill_changed(const struct access_ask *a, const struct put_token *r,
+                                const struct rolebook_entry *held, struct token_row *ret)
+{
+    enum bearer_problem problem =
+        held ? rolebook_token_state(&held->token, a->turn->wall_us) : BEARER_UNKNOWN;
+
+    if (problem)
+        return bearer_problem_text(problem);
+    *ret = held->token;
+    ret->name = r->token.name;
+    ret->description = r->token.description;
+    ret->roles = r->token.roles;
+    ret->roles_n = r->token.roles_n;
+    ret->changed_ms = a->turn->wall_us / KITH_MS;
+    return NULL;
+}
+
+void tokens_put(struct access_ask *a, const void *request)
+{
+    const struct put_token *r = request;
+    struct bytes hash = bytes_of(r->hash.b, sizeof(r->hash.b));
+    const struct rolebook_entry *held = rolebook_find(&a->context->rolebook, TABLE_ID_TOKEN, hash);
+    const char *why = vet_roles(a, &r->token);
+    struct token_row token = {0};
+    struct buf out = {0};
+
+    if (!why)
+        why = r->change ? fill_changed(a, r, held, &token) : fill_new(a, r, &token);
+    if (!why && write_token(a->turn, hash, &token) != 0)
+        why = "this change cannot be stored";
+    if (why) {
+        turn_fail(a->turn, a->in, FAIL_CODE_REJECTED, "%s", why);
+        return;
+    }
+    encode_list(a, &token, 1, &out);
+    access_answer(a, &r->ack, WIRE_TOKEN_LIST, &out);
+}
+
+uint32_t tokens_take_role(struct access_ask *a, struct bytes role)
+{
+    struct bytes others[TOKEN_ROW_ROLES_MAX_ITEMS];
+    uint32_t n = 0;
+
+    for (const struct rolebook_entry *e = rolebook_first(&a->context->rolebook, TABLE_ID_TOKEN); e;
+         e = rolebook_next(e)) {
+        struct token_row token = e->token;
+
+        token.roles = others;
+        token.roles_n = 0;
+        token.changed_ms = a->turn->wall_us / KITH_MS;
+        for (uint32_t i = 0; i < e->token.roles_n; i++) {
+            if (!bytes_equal(e->token.roles[i], role))
+                others[token.roles_n++] = e->token.roles[i];
+        }
+        if (token.roles_n < e->token.roles_n &&
+            rolebook_token_state(&token, a->turn->wall_us) == BEARER_GOOD)
+            n += write_token(a->turn, e->key, &token) == 0;
+    }
+    return n;
+}
+
+/* ---- revoked ---- */
+
+static bool revoke(struct access_ask *a, const struct rolebook_entry *e)
+{
+    struct token_row token = e->token;
+
+    token.revoked_ms = a->turn->wall_us / KITH_MS;
+    return !e->token.revoked_ms && write_token(a->turn, e->key, &token) == 0;
+}
+
+uint32_t tokens_revoke_login(struct access_ask *a, struct bytes login)
+{
+    uint32_t n = 0;
+
+    for (const struct rolebook_entry *e = rolebook_first(&a->context->rolebook, TABLE_ID_TOKEN); e;
+         e = rolebook_next(e))
+        n += bytes_equal(e->token.login, login) && revoke(a, e);
+    return n;
+}
+
+bool token_grants(const struct token_row *token, const struct rolebook *roles, kith_time wall_us)
+{
+    struct authority_subject who;
+
+    if (rolebook_token_state(token, wall_us) != BEARER_GOOD)
+        return false;
+    rolebook_subject(roles, token->name, token->roles, token->roles_n, &who);
+    return may(&who, ACCESS_RIGHT_GRANT, authority_all(OBJECT_KIND_ACCESS), /* why= */ NULL);
+}
+
+/* The last token that may grant is revoked like any other, since it may have been stolen. */
+void tokens_revoke(struct access_ask *a, const void *request)
+{
+    const struct revoke_token *r = request;
+    const struct rolebook *rolebook = &a->context->rolebook;
+    const struct token_row *own = a->in->rights->token;
+    struct bytes which = r->token.len || !own ? r->token : own->accessor;
+    const struct rolebook_entry *one = which.len ? rolebook_accessor(rolebook, which) : NULL;
+    uint32_t found = 0, n = 0;
+    bool granted = false, others_grant = false;
+
+    for (const struct rolebook_entry *e = rolebook_first(rolebook, TABLE_ID_TOKEN); e && which.len;
+         e = rolebook_next(e)) {
+        if (one ? e == one : bytes_equal(e->token.name, which)) {
+            found++;
+            granted = granted || token_grants(&e->token, rolebook, a->turn->wall_us);
+            n += revoke(a, e);
+        } else {
+            others_grant = others_grant || token_grants(&e->token, rolebook, a->turn->wall_us);
+        }
+    }
+    const char *warning =
+        granted && !others_grant
+            ? "; warning: no token has the grant permission now, so create the next one with an operator's key or at a daemon's socket"
+            : "";
+
+    if (!which.len)
+        turn_fail(a->turn, a->in, FAIL_CODE_BAD_REQUEST, "the request has no token: specify one");
+    else if (one && !found)
+        turn_fail(
+            a->turn, a->in, FAIL_CODE_REJECTED,
+            "the token of an instance is valid until its process exits: `kith restart SERVICE` issues a new one");
+    else if (!found)
+        turn_fail(a->turn, a->in, FAIL_CODE_NOT_FOUND,
+                  "no token has the name or accessor " BYTES_FMT ": `kith token list` lists them",
+                  BYTES_ARG(which));
+    else if (n > 1)
+        access_done(a, &r->ack, "%u tokens of " BYTES_FMT " are revoked%s", (unsigned)n,
+                    BYTES_ARG(which), warning);
+    else
+        access_done(a, &r->ack, "the token " BYTES_FMT " %s%s", BYTES_ARG(which),
+                    n ? "is revoked" : "was revoked already", warning);
+}
+
+/* ---- listed ---- */
+
+static int compare_made(const void *a, const void *b)
+{
+    const struct token_row *x = a, *y = b;
+
+    if (x->made_ms != y->made_ms)
+        return x->made_ms < y->made_ms ? -1 : 1;
+    return bytes_compare(x->accessor, y->accessor);
+}
+
+void tokens_answer(struct access_ask *a, const void *request)
+{
+    const struct get_tokens *r = request;
+    const struct rolebook *rolebook = &a->context->rolebook;
+    uint32_t room = rolebook->tokens_n + rolebook->app_tokens_n, n = 0;
+    struct token_row *items = arena_array(&a->mem, room + 1, sizeof(*items));
+    struct buf out = {0};
+
+    for (const struct rolebook_entry *e = rolebook_first(rolebook, TABLE_ID_TOKEN); e;
+         e = rolebook_next(e)) {
+        if (r->all || rolebook_token_state(&e->token, a->turn->wall_us) == BEARER_GOOD)
+            items[n++] = e->token;
+    }
+    for (const struct rolebook_entry *e = rolebook_first(rolebook, TABLE_ID_APP_TOKEN); e && r->all;
+         e = rolebook_next(e))
+        items[n++] = e->token;
+    qsort(items, n, sizeof(*items), compare_made);
+    encode_list(a, items, n < TOKEN_LIST_TOKENS_MAX_ITEMS ? n : TOKEN_LIST_TOKENS_MAX_ITEMS, &out);
+    reply_send(a->turn, a->in, WIRE_TOKEN_LIST, &out);
+    buf_deinit(&out);
+}

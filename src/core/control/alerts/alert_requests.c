@@ -1,0 +1,384 @@
+#include "core/control/alerts/alert_requests.h"
+
+#include "core/control/alerts/alert_list.h"
+#include "core/control/alerts/misnamed.h"
+#include "core/control/alerts/receivers.h"
+#include "core/control/alerts/rules.h"
+#include "core/control/common/context.h"
+#include "core/wire/text.h"
+#include "lib/base/duration.h"
+#include "lib/base/name_index.h"
+
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* ---- what there is ---- */
+
+static int by_gravity(const void *a, const void *b)
+{
+    const struct alert_info *x = a, *y = b;
+
+    if (!x->over_ms != !y->over_ms)
+        return x->over_ms ? 1 : -1;
+    if (x->severity != y->severity)
+        return x->severity > y->severity ? -1 : 1;
+    if (x->since_ms != y->since_ms)
+        return x->since_ms > y->since_ms ? -1 : 1;
+    return bytes_compare(x->id, y->id);
+}
+
+/* All that are only counted, as one. */
+static struct alert_info sum_up(const struct turn *t, uint32_t more, struct arena *mem)
+{
+    return (struct alert_info){
+        .id = bytes_str("more"),
+        .rule = bytes_str("more"),
+        .since_ms = t->wall_us / KITH_MS,
+        .text =
+            bytes_str(arena_printf(mem, "%u more alerts are firing, and are only counted", more)),
+        .advice = bytes_str("Resolve these first: the others appear as the list gets shorter."),
+    };
+}
+
+static void fill_list(struct alert_list *ret, const struct turn *t, bool all, struct arena *mem)
+{
+    uint32_t n, silences_n;
+    const struct alert *rows = alert_rows(t->state, mem, &n);
+    const struct silence_info *silences = alert_silences(t, mem, &silences_n);
+    struct alert_info *infos = arena_array(mem, n + 1, sizeof(*infos));
+
+    for (uint32_t i = 0; i < n && ret->alerts_n + 1 < ALERT_LIST_ALERTS_MAX_ITEMS; i++) {
+        if (all || !rows[i].row.over_ms)
+            infos[ret->alerts_n++] = alert_list_info(t, &rows[i], silences, silences_n, mem);
+    }
+    if (ret->alerts_n)
+        qsort(infos, ret->alerts_n, sizeof(*infos), by_gravity);
+    ret->alerts = infos;
+    ret->more = alert_rows_more(t->state, mem);
+    if (ret->more)
+        infos[ret->alerts_n++] = sum_up(t, ret->more, mem);
+}
+
+void alert_answer(struct turn *t, const struct incoming *in)
+{
+    struct arena mem = {0};
+    struct get_alerts request;
+    struct alert_list list = {0};
+    struct wire_error err;
+    struct buf out = {0};
+
+    if (get_alerts_decode(&request, in->payload, &mem, &err)) {
+        turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
+    } else {
+        fill_list(&list, t, request.all, &mem);
+        alert_list_encode(&out, &list);
+        turn_reply(t, in, WIRE_ALERT_LIST, buf_bytes(&out), /* wait= */ 0);
+    }
+    buf_deinit(&out);
+    arena_deinit(&mem);
+}
+
+void alert_answer_silences(struct turn *t, const struct incoming *in)
+{
+    struct arena mem = {0};
+    struct silence_list list = {0};
+    struct buf out = {0};
+
+    list.silences = alert_silences(t, &mem, &list.silences_n);
+    silence_list_encode(&out, &list);
+    turn_reply(t, in, WIRE_SILENCE_LIST, buf_bytes(&out), /* wait= */ 0);
+    buf_deinit(&out);
+    arena_deinit(&mem);
+}
+
+/* Its path and query are what gives access to many: scheme and host are enough to know it by. */
+static struct bytes without_secrets(struct bytes url)
+{
+    size_t len = 0, slashes = 0, from = 0;
+
+    while (len < url.len && slashes < 3 && url.data[len] != '?' && url.data[len] != '#') {
+        slashes += url.data[len] == '/';
+        if (slashes == 2 && !from)
+            from = len + 1;
+        len++;
+    }
+    len -= slashes == 3;
+    for (size_t i = from; i < len; i++) { /* name and password in front of the host */
+        if (url.data[i] == '@')
+            from = i + 1;
+    }
+    return bytes_of(url.data + from, len - from);
+}
+
+void alert_answer_rules(struct turn *t, const struct incoming *in)
+{
+    struct alert_receiver receivers[ALERT_RULES_RECEIVERS_MAX_ITEMS];
+    struct rule_set set = {0};
+    struct get_alert_rules request;
+    struct wire_error err;
+    struct buf out = {0};
+
+    if (get_alert_rules_decode(&request, in->payload, /* mem= */ NULL, &err)) {
+        turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
+        return;
+    }
+    rules_load(&set, t->state);
+    for (uint32_t i = 0; i < set.receivers_n; i++) {
+        receivers[i] = set.receivers[i];
+        receivers[i].webhook = without_secrets(receivers[i].webhook);
+        receivers[i].alertmanager = without_secrets(receivers[i].alertmanager);
+        receivers[i].problem = receivers_problem(t, receivers[i].name, &set.mem);
+    }
+    alert_rule_list_encode(
+        &out, &(struct alert_rule_list){.rules = set.rules,
+                                        .rules_n = request.put ? set.put_n : set.rules_n,
+                                        .receivers = receivers,
+                                        .receivers_n = set.receivers_n,
+                                        .no_defaults = set.no_defaults});
+    turn_reply(t, in, WIRE_ALERT_RULE_LIST, buf_bytes(&out), /* wait= */ 0);
+    buf_deinit(&out);
+    rules_deinit(&set);
+}
+
+/* ---- what is said ---- */
+
+/* When it is on disk. `warning` may be empty. */
+static void reply(struct turn *t, const struct incoming *in, int wrong, struct bytes warning,
+                  const char *format, ...) __attribute__((format(printf, 5, 6)));
+
+static void reply(struct turn *t, const struct incoming *in, int wrong, struct bytes warning,
+                  const char *format, ...)
+{
+    struct arena mem = {0};
+    struct buf out = {0};
+    va_list args;
+
+    if (wrong) {
+        turn_fail(t, in, FAIL_CODE_NOT_READY, "this host cannot store the change now");
+        return;
+    }
+    va_start(args, format);
+    done_encode(&out, &(struct done){.text = wire_text_format(&mem, DONE_TEXT_MAX, format, args),
+                                     .warning = warning});
+    va_end(args);
+    turn_reply(t, in, WIRE_DONE, buf_bytes(&out), state_unstored(t->state));
+    buf_deinit(&out);
+    arena_deinit(&mem);
+}
+
+/* Old members would not pass the rows on. */
+static bool is_ready(const struct context *c, struct turn *t, const struct incoming *in)
+{
+    if (members_feature(c->catalog.members) >= FEATURE_ALERTS)
+        return true;
+    turn_fail(t, in, FAIL_CODE_REJECTED, "some hosts run an earlier version: upgrade them first");
+    return false;
+}
+
+/* The one alert whose id begins so; NULL: none, or several. */
+static const struct alert *find(const struct turn *t, struct bytes what, struct arena *mem)
+{
+    uint32_t n;
+    const struct alert *rows = alert_rows(t->state, mem, &n), *found = NULL;
+    uint64_t begins;
+
+    if (!alert_id_read(what, &begins))
+        return NULL;
+    unsigned behind = 64 - 4 * (unsigned)what.len;
+
+    for (uint32_t i = 0; i < n; i++) {
+        if (rows[i].id >> behind != begins)
+            continue;
+        if (found)
+            return NULL;
+        found = &rows[i];
+    }
+    return found;
+}
+
+/* A key has the name that it was made for. Who comes by the host's own socket, as all pages and the HTTP API do, is the
+ * same for everybody: there people say who they are. */
+static struct bytes speaker(const struct incoming *in, struct bytes says, struct arena *mem)
+{
+    bool nameless = in->who.kind == PRINCIPAL_KIND_LOCAL;
+
+    return wire_text_make(mem, nameless ? says : in->who.name, ALERT_ACK_ROW_BY_MAX);
+}
+
+static void acknowledge(struct turn *t, const struct incoming *in, const struct mark_alert *request,
+                        struct arena *mem)
+{
+    struct bytes what = request->ack;
+    const struct alert *one = find(t, what, mem);
+    struct alert_ack_row row = {.by = speaker(in, request->by, mem), .at_ms = t->wall_us / KITH_MS};
+
+    if (!one) {
+        turn_fail(t, in, FAIL_CODE_NOT_FOUND,
+                  "no alert, or more than one, has an id that begins with " BYTES_FMT
+                  ": `kith alerts` lists them",
+                  BYTES_ARG(what));
+        return;
+    }
+    if (row.at_ms < one->row.since_ms) /* by another clock */
+        row.at_ms = one->row.since_ms;
+    reply(t, in,
+          alert_row_put(t, alert_key(ALERT_PREFIX_ACK, one->id, mem), &alert_ack_row_struct, &row,
+                        ALERT_KEEP),
+          /* warning= */ (struct bytes){0},
+          "acknowledged%s" BYTES_FMT ": " BYTES_FMT " of " BYTES_FMT, row.by.len ? " by " : "",
+          BYTES_ARG(row.by), BYTES_ARG(one->row.rule), BYTES_ARG(one->row.subject));
+}
+
+static struct bytes silence_key(struct bytes id, struct arena *mem)
+{
+    return bytes_str(arena_printf(mem, "%s" BYTES_FMT, ALERT_PREFIX_SILENCE, BYTES_ARG(id)));
+}
+
+static void silence(const struct context *c, struct turn *t, const struct incoming *in,
+                    const struct mark_alert *request, struct arena *mem)
+{
+    kith_time for_us = request->for_ms ? request->for_ms * KITH_MS : ALERT_SILENCE_TIME;
+    struct ulid id = turn_ulid(t);
+    struct alert_silence_row row = {.what = request->silence,
+                                    .until_ms = (t->wall_us + for_us) / KITH_MS,
+                                    .by = speaker(in, request->by, mem),
+                                    .why = request->why};
+    struct buf lasts = {0};
+    uint32_t n;
+
+    (void)alert_silences(t, mem, &n);
+    if (n >= ALERT_SILENCES_MAX) {
+        turn_fail(t, in, FAIL_CODE_REJECTED, "the limit of %u silences is reached: remove some", n);
+        return;
+    }
+    duration_print(&lasts, for_us);
+    reply(t, in,
+          alert_row_put(t, silence_key(bytes_str(ulid_text(&id).s), mem), &alert_silence_row_struct,
+                        &row, for_us),
+          misnamed_silence(c, t->state, row.what, mem),
+          BYTES_FMT " is silenced for %s; `kith alerts unsilence %s` ends the silence",
+          BYTES_ARG(row.what), buf_cstr(&lasts), ulid_text(&id).s);
+    buf_deinit(&lasts);
+}
+
+static void end_silence(struct turn *t, const struct incoming *in, struct bytes id,
+                        struct arena *mem)
+{
+    struct bytes key = silence_key(id, mem);
+
+    if (!state_get(t->state, TABLE_ID_ALERT, key))
+        turn_fail(t, in, FAIL_CODE_NOT_FOUND, "there is no silence " BYTES_FMT, BYTES_ARG(id));
+    else
+        reply(t, in, state_delete(t->state, TABLE_ID_ALERT, key, /* major= */ 0),
+              /* warning= */ (struct bytes){0}, "the silence has ended");
+}
+
+void alert_mark(struct context *c, struct turn *t, const struct incoming *in)
+{
+    struct arena mem = {0};
+    struct mark_alert request;
+    struct wire_error err;
+
+    if (mark_alert_decode(&request, in->payload, &mem, &err))
+        turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
+    else if (!is_ready(c, t, in))
+        ; /* and it was told so */
+    else if (request.ack.len)
+        acknowledge(t, in, &request, &mem);
+    else if (request.silence.len)
+        silence(c, t, in, &request, &mem);
+    else if (request.end.len)
+        end_silence(t, in, request.end, &mem);
+    else
+        turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "specify the action: ack, silence or end");
+    arena_deinit(&mem);
+}
+
+/* Of what whoever writes YAML cannot get wrong, but a program can. */
+static const char *what_is_wrong(const struct context *c, const struct alert_rules *rules,
+                                 struct arena *mem)
+{
+    struct name_index names = {0};
+
+    for (uint32_t i = 0; i < rules->receivers_n; i++) {
+        const struct alert_receiver *r = &rules->receivers[i];
+        struct bytes url = r->webhook.len ? r->webhook : r->alertmanager;
+
+        if (!!r->webhook.len + !!r->mail.len + !!r->alertmanager.len != 1)
+            return "a receiver needs one of webhook, mail and alertmanager";
+        if (url.len && !bytes_starts(url, bytes_str("http://")) &&
+            !bytes_starts(url, bytes_str("https://")))
+            return "a receiver's URL must begin with http:// or https://";
+        if (r->alertmanager.len && members_feature(c->catalog.members) < FEATURE_RECEIVERS)
+            return "some hosts run a version that cannot notify Alertmanager: upgrade them first";
+        if (r->mail.len && (r->mail.data[0] == '-' || !memchr(r->mail.data, '@', r->mail.len)))
+            return "a mail address must be NAME@HOST";
+        for (uint32_t k = 0; k < i; k++) {
+            if (bytes_equal(rules->receivers[k].name, r->name))
+                return "two receivers have the same name";
+        }
+    }
+    for (uint32_t i = 0; i < rules->rules_n; i++) {
+        if (name_index_add(&names, rules->rules[i].name, &rules->rules[i], mem))
+            return "two rules have the same name";
+    }
+    return NULL;
+}
+
+/* Those that are only named get the address that they have: people are not told it (without_secrets()). The name of one
+ * that there is not; else empty. */
+static struct bytes keep_receivers(const struct turn *t, struct alert_rules *rules,
+                                   struct arena *mem)
+{
+    struct alert_receiver *all = arena_array(mem, rules->receivers_n, sizeof(*all));
+    struct rule_set set = {0};
+    struct bytes missing = {0};
+
+    rules_load(&set, t->state);
+    for (uint32_t i = 0; i < rules->receivers_n; i++) {
+        bool found = !rules->receivers[i].kept;
+
+        all[i] = rules->receivers[i];
+        for (uint32_t k = 0; k < set.receivers_n && !found; k++) {
+            found = bytes_equal(set.receivers[k].name, all[i].name);
+            if (found) {
+                all[i].webhook = arena_bytes(mem, set.receivers[k].webhook);
+                all[i].mail = arena_bytes(mem, set.receivers[k].mail);
+                all[i].alertmanager = arena_bytes(mem, set.receivers[k].alertmanager);
+            }
+        }
+        all[i].kept = false;
+        all[i].problem = (struct bytes){0};
+        if (!found)
+            missing = all[i].name;
+    }
+    rules->receivers = all;
+    rules_deinit(&set);
+    return missing;
+}
+
+void alert_put_rules(struct context *c, struct turn *t, const struct incoming *in)
+{
+    struct arena mem = {0};
+    struct bytes missing;
+    struct put_alert_rules request;
+    struct wire_error err;
+    const char *wrong = NULL;
+
+    if (put_alert_rules_decode(&request, in->payload, &mem, &err))
+        turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
+    else if ((missing = keep_receivers(t, &request.rules, &mem)).len)
+        turn_fail(t, in, FAIL_CODE_BAD_REQUEST,
+                  "there is no receiver " BYTES_FMT " to keep: give its address",
+                  BYTES_ARG(missing));
+    else if ((wrong = what_is_wrong(c, &request.rules, &mem)))
+        turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s", wrong);
+    else if (is_ready(c, t, in))
+        reply(t, in,
+              alert_row_put(t, bytes_str(ALERT_KEY_RULES), &alert_rules_struct, &request.rules,
+                            /* keep_us= */ 0),
+              misnamed_rules(c, &request.rules, &mem), "%u rules and %u receivers, on all hosts",
+              request.rules.rules_n, request.rules.receivers_n);
+    arena_deinit(&mem);
+}

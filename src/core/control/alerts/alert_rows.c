@@ -1,0 +1,103 @@
+#include "core/control/alerts/alert_rows.h"
+
+#include "lib/base/ascii.h"
+#include "lib/base/mem.h"
+
+#include <string.h>
+
+#define DIGITS 16u
+
+bool alert_id_read(struct bytes text, uint64_t *ret)
+{
+    uint64_t id = 0;
+
+    if (!text.len || text.len > DIGITS)
+        return false;
+    for (size_t i = 0; i < text.len; i++) {
+        int digit = ascii_hex_value(text.data[i]);
+
+        if (digit < 0)
+            return false;
+        id = id << 4 | (unsigned)digit;
+    }
+    *ret = id;
+    return true;
+}
+
+struct bytes alert_key(const char *prefix, uint64_t id, struct arena *mem)
+{
+    return bytes_str(arena_printf(mem, "%s%016llx", prefix, (unsigned long long)id));
+}
+
+static bool read(const struct row *row, struct alert *ret, struct arena *mem)
+{
+    const size_t skip = strlen(ALERT_PREFIX);
+    struct wire_error err;
+
+    ret->expires_ms = row->expires_ms;
+    return row->key.len == skip + DIGITS &&
+           alert_id_read(bytes_of(row->key.data + skip, DIGITS), &ret->id) &&
+           alert_row_decode(&ret->row, row->value, mem, &err) == 0;
+}
+
+/* Keys are in the order of their digits, so ids are in order. */
+struct alert *alert_rows(const struct state *state, struct arena *mem, uint32_t *ret_n)
+{
+    const struct bytes prefix = bytes_str(ALERT_PREFIX);
+    struct alert *list = NULL;
+    uint32_t n = 0, room = 0;
+
+    for (const struct row *row = state_first(state, TABLE_ID_ALERT, prefix); row;
+         row = state_next(state, row, prefix)) {
+        if (n == room) {
+            room = room * 2 + 16;
+            list = mem_grow(list, room, sizeof(*list));
+        }
+        n += read(row, &list[n], mem);
+    }
+    struct alert *ret = arena_array(mem, n, sizeof(*ret));
+
+    if (n)
+        memcpy(ret, list, n * sizeof(*ret));
+    mem_free(list);
+    *ret_n = n;
+    return ret;
+}
+
+bool alert_row_get(const struct state *state, struct bytes key, const struct wire_struct *type,
+                   void *ret, struct arena *mem)
+{
+    struct wire_error err;
+    struct row row;
+
+    return state_look(state, TABLE_ID_ALERT, key, &row) &&
+           wire_decode(ret, type, arena_bytes(mem, row.value), mem, &err) == 0;
+}
+
+int alert_row_put(struct turn *t, struct bytes key, const struct wire_struct *type,
+                  const void *value, kith_time keep_us)
+{
+    struct buf out = {0};
+
+    wire_encode(&out, type, value);
+    int r = state_put(t->state, TABLE_ID_ALERT, key, buf_bytes(&out), /* major= */ 0,
+                      keep_us ? (t->wall_us + keep_us) / KITH_MS : 0);
+
+    buf_deinit(&out);
+    return r;
+}
+
+uint32_t alert_rows_more(const struct state *state, struct arena *mem)
+{
+    const struct bytes prefix = bytes_str(ALERT_PREFIX_MORE);
+    struct alert_more_row more;
+    struct wire_error err;
+    uint32_t all = 0;
+
+    for (const struct row *row = state_first(state, TABLE_ID_ALERT, prefix); row;
+         row = state_next(state, row, prefix)) {
+        if (alert_more_row_decode(&more, row->value, mem, &err) == 0)
+            all += more.count;
+    }
+    return all;
+}

@@ -1,0 +1,52 @@
+#ifndef KITH_CONTROL_ALERT_ROWS_H
+#define KITH_CONTROL_ALERT_ROWS_H
+/*
+ * The rows of table alert, and when each expires (proto/alert.toml). An alert has one row for its whole life, under an
+ * id that every host derives in the same way. So an alert that both sides of a partition raised is one alert
+ * afterwards.
+ *
+ *   rules            the rules that users applied
+ *   alert/ID         an active or resolved alert
+ *   told/ID          the receivers that were notified
+ *   ack/ID           an acknowledgement
+ *   silence/ULID     a silence
+ *   more/NODE        the number of alerts over the limit
+ *   turn/RECEIVER    the host that notifies this receiver
+ */
+#include "core/state/state.h"
+#include "core/state/turn.h"
+#include "core/wire/gen/alert.h"
+
+#define ALERT_PREFIX         "alert/"
+#define ALERT_PREFIX_TOLD    "told/"
+#define ALERT_PREFIX_ACK     "ack/"
+#define ALERT_PREFIX_SILENCE "silence/"
+#define ALERT_PREFIX_MORE    "more/"
+#define ALERT_PREFIX_TURN    "turn/"
+
+#define ALERT_KEEP (7 * 24 * KITH_HOUR) /* one that lasts is written again in time */
+
+struct alert {
+    uint64_t id;
+    struct alert_row row;
+    int64_t expires_ms;
+};
+
+/* All of them by id, those that are over too, in mem. */
+struct alert *alert_rows(const struct state *state, struct arena *mem, uint32_t *ret_n);
+
+struct bytes alert_key(const char *prefix, uint64_t id, struct arena *mem);
+/* 1 to 16 hexadecimal digits; false: it is something else. */
+bool alert_id_read(struct bytes text, uint64_t *ret);
+
+/* Decodes the row of this key; false: there is none. In mem. */
+bool alert_row_get(const struct state *state, struct bytes key, const struct wire_struct *type,
+                   void *ret, struct arena *mem);
+/* As state_put(). Held for so long; 0: for ever. */
+int alert_row_put(struct turn *t, struct bytes key, const struct wire_struct *type,
+                  const void *value, kith_time keep_us);
+
+/* How many there are beside those that are kept. */
+uint32_t alert_rows_more(const struct state *state, struct arena *mem);
+
+#endif

@@ -1,0 +1,433 @@
+#include "core/control/alerts/facts.h"
+
+#include "core/control/alerts/alert_rows.h"
+#include "core/control/alerts/evaluator.h"
+#include "core/control/alerts/heal_rows.h"
+#include "core/control/alerts/receivers.h"
+#include "core/control/alerts/rules.h"
+#include "core/control/alerts/shared_user.h"
+#include "core/control/audit/audit.h"
+#include "core/control/catalog/certificate_rows.h"
+#include "core/control/catalog/realm_rows.h"
+#include "core/control/endpoints/mesh_canaries.h"
+#include "core/control/placement/data_risks.h"
+#include "core/control/placement/place.h"
+#include "core/control/placement/runs.h"
+#include "core/control/services/bus.h"
+#include "core/control/services/bus_series.h"
+#include "core/state/state.h"
+#include "lib/base/mem.h"
+#include "lib/base/volume_names.h"
+
+#include <string.h>
+
+#define ONE             1000u /* counts are in thousandths */
+#define OF_SERVICE      11u   /* figures of each service */
+#define OF_DAEMON       8u
+#define OF_VOLUME       3u
+#define OF_BUS          1u
+#define UNMENDED_MAX    64u
+#define SERIES_UNSTORED "kith/unstored"
+#define SERIES_CLOCK    "kith/clock_off"
+#define SERIES_MESH     "kith/mesh_out"
+#define SERIES_NETWORK  "kith/network_out"
+#define SERIES_TAKEN    "kith/ports_taken"
+#define SERIES_MAJORITY "kith/no_majority"
+#define SERIES_AUDIT    "kith/audit_unwritten"
+#define SERIES_INGRESS  "kith/ingress_certificate_bad"
+
+static const struct ulid cluster;
+
+void facts_deinit(struct facts *f)
+{
+    mem_free(f->measured);
+    arena_deinit(&f->mem);
+    *f = (struct facts){0};
+}
+
+void facts_add(struct facts *f, const struct metric_value *figures, uint32_t n)
+{
+    if (!n)
+        return;
+    if (f->measured_n + n > f->room) {
+        f->room = f->measured_n + n;
+        f->measured = mem_grow(f->measured, f->room, sizeof(*f->measured));
+    }
+    for (uint32_t i = 0; i < n; i++) {
+        f->measured[f->measured_n] = figures[i];
+        f->measured[f->measured_n].why = arena_bytes(&f->mem, figures[i].why);
+        f->measured[f->measured_n++].series = arena_bytes(&f->mem, figures[i].series);
+    }
+}
+
+void facts_begin(struct facts *f, const struct metric_value *figures, uint32_t n, kith_time now_us)
+{
+    arena_reset(&f->mem);
+    f->measured_n = 0;
+    f->at_us = now_us;
+    facts_add(f, figures, n);
+}
+
+static bool is_fresh(const struct facts *f, const struct turn *t)
+{
+    return f->at_us && t->now_us - f->at_us < FACTS_FRESH;
+}
+
+struct gathering {
+    struct metric_value *figures;
+    uint32_t count;
+    struct arena *mem;
+};
+
+static void tell(struct gathering *g, const char *series, uint64_t value, enum figure_unit unit)
+{
+    g->figures[g->count++] =
+        (struct metric_value){.series = bytes_str(series), .value = value, .unit = unit};
+}
+
+/* Slots that have no host. */
+static uint32_t unplaced(const struct catalog *c, const struct service *s)
+{
+    uint32_t placed = 0, wanted = service_wanted(c, s);
+    struct placement *p;
+
+    TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
+    placed += !ulid_is_zero(&p->row.node) && service_wants_slot(c, s, &p->slot);
+    return placed < wanted ? wanted - placed : 0;
+}
+
+static void tell_service(struct gathering *g, const struct catalog *c, const struct service *s)
+{
+    uint32_t healthy = service_healthy(c, s), wanted = service_wanted(c, s);
+    uint32_t filled = healthy + service_finished(s, /* well= */ true);
+    struct bytes name = s->row.name;
+
+    tell(g, arena_printf(g->mem, "service/" BYTES_FMT "/missing", BYTES_ARG(name)),
+         filled < wanted ? (uint64_t)ONE * (wanted - filled) : 0, FIGURE_UNIT_COUNT);
+    tell(g, arena_printf(g->mem, "service/" BYTES_FMT "/healthy", BYTES_ARG(name)),
+         (uint64_t)ONE * healthy, FIGURE_UNIT_COUNT);
+    tell(g, arena_printf(g->mem, "service/" BYTES_FMT "/wanted", BYTES_ARG(name)),
+         (uint64_t)ONE * wanted, FIGURE_UNIT_COUNT);
+    if (s->scaled)
+        tell(g, arena_printf(g->mem, "service/" BYTES_FMT "/unplaced", BYTES_ARG(name)),
+             (uint64_t)ONE * unplaced(c, s), FIGURE_UNIT_COUNT);
+}
+
+/* Its last run did, or was lost with its host. */
+static bool has_failed(const struct catalog *c, const struct service *s)
+{
+    const struct instance *i;
+    int64_t last_ms = 0;
+    bool failed = false;
+
+    INSTANCES_FOREACH (i, service_instances(s)) {
+        struct arena mem = {0};
+        const struct instance_row *says = instance_says(i, &mem);
+        bool lost = instance_state_runs(says->state) && !node_lives(c, instance_node(i)) &&
+                    !node_restarts(c, instance_node(i));
+
+        if (says->run_ms > last_ms && (says->done || lost)) {
+            last_ms = says->run_ms;
+            failed = lost || says->exit_status != 0;
+        }
+        arena_deinit(&mem);
+    }
+    return failed;
+}
+
+static void tell_job(struct gathering *g, const struct catalog *c, const struct service *s)
+{
+    struct ulid holder;
+
+    tell(g, arena_printf(g->mem, "service/" BYTES_FMT "/failed", BYTES_ARG(s->row.name)),
+         has_failed(c, s) || runs_wait_for_data(c, s, &holder) ? ONE : 0, FIGURE_UNIT_COUNT);
+}
+
+static void tell_trial(struct gathering *g, const struct catalog *c, const struct state *state,
+                       const struct service *s)
+{
+    const struct service_spec *spec = service_spec(c, s);
+    struct trial_row row;
+
+    if (spec && mesh_canaries_get(state, s, spec, &row, g->mem) && row.withdrawn)
+        tell(g,
+             arena_printf(g->mem, "service/" BYTES_FMT "/trial_withdrawn", BYTES_ARG(s->row.name)),
+             ONE, FIGURE_UNIT_COUNT);
+}
+
+/* Of its names, the worst. */
+static void tell_certificates(struct gathering *g, const struct catalog *c, const struct turn *t,
+                              const struct service *s)
+{
+    struct certificate_age age;
+
+    if (!certificate_age_of(&age, c, t->state, s, t->wall_us / KITH_MS))
+        return;
+    tell(g, arena_printf(g->mem, "service/" BYTES_FMT "/https_left", BYTES_ARG(s->row.name)),
+         (uint64_t)age.left_ms * KITH_MS, FIGURE_UNIT_MS);
+    tell(g, arena_printf(g->mem, "service/" BYTES_FMT "/https_used", BYTES_ARG(s->row.name)),
+         (uint64_t)age.used_permille * (ONE / 10), FIGURE_UNIT_PERCENT);
+}
+
+/* Of its slots, the worst. */
+static void tell_backups(struct gathering *g, const struct catalog *c, const struct turn *t,
+                         const struct service *s)
+{
+    struct backup_risk risk = data_risks_backup(c, t, s);
+    const char *prefix =
+        arena_printf(g->mem, "service/" BYTES_FMT "/backup", BYTES_ARG(s->row.name));
+
+    tell(g, arena_printf(g->mem, "%s_age", prefix), risk.age_ms * ONE, FIGURE_UNIT_MS);
+    tell(g, arena_printf(g->mem, "%s_failed", prefix), (uint64_t)risk.failed * ONE,
+         FIGURE_UNIT_COUNT);
+    tell(g, arena_printf(g->mem, "%s_overdue", prefix), risk.overdue ? ONE : 0, FIGURE_UNIT_COUNT);
+}
+
+static void tell_services(struct gathering *g, const struct catalog *c, const struct turn *t)
+{
+    const struct service *s;
+
+    SERVICES_FOREACH(s, c)
+    {
+        if (s->backed_up && service_kept(c, s) && place_coordinates(c, &s->id))
+            tell_backups(g, c, t, s);
+        if (!service_active(c, s) || !place_coordinates(c, &s->id))
+            continue;
+        if (s->job) {
+            tell_job(g, c, s);
+        } else {
+            tell_service(g, c, s);
+            tell_trial(g, c, t->state, s);
+            tell_certificates(g, c, t, s);
+        }
+    }
+}
+
+static void tell_volumes(struct gathering *g, const struct catalog *c, const struct turn *t)
+{
+    const struct volume_risk *risks;
+
+    if (!place_coordinates(c, &cluster))
+        return;
+    for (uint32_t k = 0, n = data_risks_volumes(&risks, c, t, g->mem); k < n; k++) {
+        const struct volume_risk *risk = &risks[k];
+        char *name = arena_str(g->mem, risk->volume->name), *slash = strchr(name, '/');
+
+        if (slash) /* it separates the parts of a series */
+            *slash = ':';
+        const char *prefix = arena_printf(g->mem, "volume/%.*s/", VOLUME_NAME_LONGEST, name);
+
+        tell(g, arena_printf(g->mem, "%sunavailable", prefix), risk->unavailable ? ONE : 0,
+             FIGURE_UNIT_COUNT);
+        g->figures[g->count - 1].why = risk->why;
+        tell(g, arena_printf(g->mem, "%sdegraded", prefix), risk->degraded ? ONE : 0,
+             FIGURE_UNIT_COUNT);
+        g->figures[g->count - 1].why = risk->why;
+        if (risk->has_copy)
+            tell(g, arena_printf(g->mem, "%scopy_age", prefix), risk->copy_age_ms * ONE,
+                 FIGURE_UNIT_MS);
+    }
+}
+
+/* Also of stopped services, whose data are as readable. */
+static void tell_shared_users(struct gathering *g, const struct context *c)
+{
+    struct teams teams = shared_user_teams(&c->catalog, &c->rolebook, g->mem);
+    const struct service *s;
+
+    if (!teams.roles_n)
+        return;
+    SERVICES_FOREACH(s, &c->catalog)
+    {
+        if (service_kept(&c->catalog, s) && place_coordinates(&c->catalog, &s->id) &&
+            shared_user_is_exposed(&teams, &c->catalog, s))
+            tell(g,
+                 arena_printf(g->mem, "service/" BYTES_FMT "/shared_user", BYTES_ARG(s->row.name)),
+                 ONE, FIGURE_UNIT_COUNT);
+    }
+}
+
+static void tell_growth(struct gathering *g, const struct catalog *c, const struct state *state)
+{
+    const struct service *s = catalog_find(c, bytes_str(BUS_SERVICE));
+
+    if (s && place_coordinates(c, &s->id) &&
+        state_get(state, TABLE_ID_KEY, bytes_str(BUS_GROWING_KEY)))
+        tell(g, "service/" BUS_SERVICE "/growing", ONE, FIGURE_UNIT_COUNT);
+}
+
+/* What healing has tried in vain, of services and hosts. */
+static void tell_unmended(struct gathering *g, const struct catalog *c, const struct state *state)
+{
+    uint32_t n;
+    const struct heal *rows = heal_rows(state, g->mem, &n);
+
+    for (uint32_t i = 0; i < n && i < UNMENDED_MAX; i++) {
+        const struct heal_row *row = &rows[i].row;
+        bool host = ulid_is_zero(&row->service);
+        const struct service *s = host ? NULL : catalog_get(c, &row->service);
+
+        if (row->state != HEAL_STATE_FAILED || row->over_ms || (!host && !s) ||
+            !place_coordinates(c, host ? &cluster : &s->id))
+            continue;
+        tell(g,
+             arena_printf(g->mem, "%s/" BYTES_FMT "/unmended", host ? "member" : "service",
+                          BYTES_ARG(host ? row->subject : s->row.name)),
+             ONE, FIGURE_UNIT_COUNT);
+    }
+}
+
+static void tell_members(struct gathering *g, const struct catalog *c)
+{
+    if (!place_coordinates(c, &cluster))
+        return;
+    for (const struct member *m = members_first(c->members); m; m = members_next(c->members, m)) {
+        if (m->state == MEMBER_STATE_DEAD && !m->restarting && !m->forgotten && m->row)
+            tell(g, arena_printf(g->mem, "member/" BYTES_FMT "/gone", BYTES_ARG(m->row->name)), ONE,
+                 FIGURE_UNIT_COUNT);
+    }
+}
+
+static void tell_breaks(struct gathering *g, const struct context *c, const struct turn *t)
+{
+    const struct breaks *all = &c->audit->breaks;
+
+    for (uint32_t i = 0; i < all->count && place_coordinates(&c->catalog, &cluster); i++) {
+        const struct member *m = members_get(c->catalog.members, &all->items[i].node);
+
+        if (m && m->row && breaks_is_recent(&all->items[i], t->wall_us))
+            tell(g,
+                 arena_printf(g->mem, "member/" BYTES_FMT "/audit_broken", BYTES_ARG(m->row->name)),
+                 ONE, FIGURE_UNIT_COUNT);
+    }
+}
+
+/* For how long the two clusters of a realm have not had the same. */
+static void tell_realms(struct gathering *g, const struct context *c, const struct turn *t)
+{
+    struct row row = {0};
+    struct realm of;
+
+    if (!place_coordinates(&c->catalog, &cluster))
+        return;
+    for (uint32_t n = 0; n < REALMS_MAX && realm_rows_next(t->state, &row, &of, g->mem); n++) {
+        kith_time since_us = t->wall_us - of.row.since_ms * KITH_MS;
+
+        tell(g, arena_printf(g->mem, "realm/" BYTES_FMT "/behind", BYTES_ARG(of.name)),
+             of.row.equal || since_us < 0 ? 0 : (uint64_t)since_us, FIGURE_UNIT_MS);
+    }
+}
+
+static void tell_receivers(struct gathering *g, const struct catalog *c, const struct turn *t)
+{
+    struct rule_set set = {0};
+
+    if (!place_coordinates(c, &cluster) ||
+        !state_first(t->state, TABLE_ID_ALERT, bytes_str(ALERT_PREFIX_TURN)))
+        return;
+    rules_load(&set, t->state);
+    for (uint32_t i = 0; i < set.receivers_n; i++) {
+        struct bytes name = set.receivers[i].name, why = receivers_problem(t, name, g->mem);
+
+        tell(g, arena_printf(g->mem, "receiver/" BYTES_FMT "/failing", BYTES_ARG(name)),
+             why.len ? ONE : 0, FIGURE_UNIT_COUNT);
+        g->figures[g->count - 1].why = why;
+    }
+    rules_deinit(&set);
+}
+
+bool facts_is_minority(const struct catalog *c)
+{
+    return c->voters.n && !quorum_lives(quorum_of(c));
+}
+
+/* One host of each side of a partition reports it. */
+static bool lacks_majority(const struct catalog *c)
+{
+    return place_coordinates(c, &cluster) && facts_is_minority(c);
+}
+
+static bool speaks_for_bus(const struct context *c)
+{
+    const struct ulid *host = bus_series_host(&c->catalog);
+
+    return host && ulid_equal(host, &c->self);
+}
+
+const struct metric_value *facts_now(const struct facts *f, const struct context *c,
+                                     const struct turn *t, struct arena *mem, uint32_t *ret_n)
+{
+    uint32_t measured = is_fresh(f, t) ? f->measured_n : 0;
+    size_t room = measured + OF_DAEMON + OF_BUS + UNMENDED_MAX + REALMS_MAX + RECEIVERS_MAX +
+                  c->audit->breaks.count + OF_SERVICE * (size_t)c->catalog.known +
+                  OF_VOLUME * (size_t)c->catalog.volumes.count + members_dead(c->catalog.members);
+    struct gathering g = {.figures = arena_array(mem, room, sizeof(*g.figures)), .mem = mem};
+    kith_time off_us = state_clock_off(t->state);
+    bool for_bus = speaks_for_bus(c);
+
+    for (uint32_t i = 0; i < measured; i++) {
+        if (for_bus || !bus_series_is(f->measured[i].series))
+            g.figures[g.count++] = f->measured[i];
+    }
+    tell(&g, SERIES_UNSTORED, ONE * state_behind(t->state), FIGURE_UNIT_COUNT);
+    tell(&g, SERIES_CLOCK, (uint64_t)(off_us < 0 ? -off_us : off_us), FIGURE_UNIT_MS);
+    tell(&g, SERIES_MESH, f->mesh_out ? ONE : 0, FIGURE_UNIT_COUNT);
+    tell(&g, SERIES_NETWORK, f->network_out ? ONE : 0, FIGURE_UNIT_COUNT);
+    tell(&g, SERIES_TAKEN, (uint64_t)ONE * f->ports_taken, FIGURE_UNIT_COUNT);
+    tell(&g, SERIES_INGRESS, f->ingress_bad ? ONE : 0, FIGURE_UNIT_COUNT);
+    tell(&g, SERIES_AUDIT, c->audit->failing ? ONE : 0, FIGURE_UNIT_COUNT);
+    tell(&g, SERIES_MAJORITY, lacks_majority(&c->catalog) ? ONE : 0, FIGURE_UNIT_COUNT);
+    tell_breaks(&g, c, t);
+    tell_services(&g, &c->catalog, t);
+    tell_volumes(&g, &c->catalog, t);
+    tell_shared_users(&g, c);
+    tell_growth(&g, &c->catalog, t->state);
+    tell_members(&g, &c->catalog);
+    tell_unmended(&g, &c->catalog, t->state);
+    tell_realms(&g, c, t);
+    tell_receivers(&g, &c->catalog, t);
+    *ret_n = g.count;
+    return g.figures;
+}
+
+/* Of service/NAME/...: the service. NULL: it is about something else, or there is none any more. */
+static const struct service *service_of(const struct catalog *c, struct bytes series)
+{
+    const struct bytes prefix = bytes_str("service/");
+
+    if (!bytes_starts(series, prefix))
+        return NULL;
+    struct bytes name = bytes_of(series.data + prefix.len, series.len - prefix.len);
+    const uint8_t *end = name.len ? memchr(name.data, '/', name.len) : NULL;
+
+    name.len = end ? (size_t)(end - name.data) : name.len;
+    return catalog_find(c, name);
+}
+
+static bool is_gone_for_good(const struct members *members, const struct ulid *node)
+{
+    const struct member *m = members_get(members, node);
+
+    return !m || m->forgotten || m->state == MEMBER_STATE_LEFT || m->state == MEMBER_STATE_UNKNOWN;
+}
+
+bool facts_judges(const struct facts *f, const struct context *c, const struct turn *t,
+                  struct bytes series, const struct ulid *node)
+{
+    const struct service *s;
+
+    if (bus_series_is(series) && catalog_find(&c->catalog, bytes_str(BUS_SERVICE)))
+        return speaks_for_bus(c) && is_fresh(f, t);
+    if (!evaluator_is_own(series)) {
+        s = service_of(&c->catalog, series);
+        return place_coordinates(&c->catalog, s ? &s->id : &cluster);
+    }
+    if (!ulid_equal(node, &c->self))
+        return is_gone_for_good(c->catalog.members, node) &&
+               place_coordinates(&c->catalog, &cluster);
+    return is_fresh(f, t) || bytes_equal_str(series, SERIES_UNSTORED) ||
+           bytes_equal_str(series, SERIES_CLOCK) || bytes_equal_str(series, SERIES_MESH) ||
+           bytes_equal_str(series, SERIES_INGRESS) || bytes_equal_str(series, SERIES_AUDIT) ||
+           bytes_equal_str(series, SERIES_NETWORK) || bytes_equal_str(series, SERIES_TAKEN) ||
+           bytes_equal_str(series, SERIES_MAJORITY);
+}

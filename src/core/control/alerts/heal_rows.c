@@ -1,0 +1,65 @@
+#include "core/control/alerts/heal_rows.h"
+
+#include "core/control/alerts/alert_rows.h"
+#include "core/state/hash.h"
+#include "lib/base/mem.h"
+
+#include <string.h>
+
+#define DIGITS 16u
+
+static bool read(const struct row *row, struct heal *ret, struct arena *mem)
+{
+    const size_t skip = strlen(HEAL_PREFIX);
+    struct wire_error err;
+
+    return row->key.len == skip + DIGITS &&
+           alert_id_read(bytes_of(row->key.data + skip, DIGITS), &ret->id) &&
+           heal_row_decode(&ret->row, arena_bytes(mem, row->value), mem, &err) == 0;
+}
+
+struct heal *heal_rows(const struct state *state, struct arena *mem, uint32_t *ret_n)
+{
+    const struct bytes prefix = bytes_str(HEAL_PREFIX);
+    uint32_t n = 0, room = 0;
+
+    for (const struct row *row = state_first(state, TABLE_ID_ALERT, prefix); row;
+         row = state_next(state, row, prefix))
+        room++;
+    struct heal *ret = arena_array(mem, room, sizeof(*ret));
+
+    for (const struct row *row = state_first(state, TABLE_ID_ALERT, prefix); row;
+         row = state_next(state, row, prefix))
+        n += read(row, &ret[n], mem);
+    *ret_n = n;
+    return ret;
+}
+
+struct heal *heal_rows_find(struct heal *rows, uint32_t n, uint64_t id)
+{
+    uint32_t low = 0, high = n;
+
+    while (low < high) {
+        uint32_t middle = (low + high) / 2;
+
+        if (rows[middle].id < id)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low < n && rows[low].id == id ? &rows[low] : NULL;
+}
+
+uint64_t heal_id(struct bytes subject)
+{
+    return hash64_pair(bytes_str("heal"), subject);
+}
+
+void heal_row_write(struct turn *t, const struct heal *one)
+{
+    struct arena mem = {0};
+
+    (void)alert_row_put(t, alert_key(HEAL_PREFIX, one->id, &mem), &heal_row_struct, &one->row,
+                        HEAL_KEPT_MS * KITH_MS);
+    arena_deinit(&mem);
+}

@@ -1,0 +1,227 @@
+#include "core/control/alerts/misnamed.h"
+
+#include "core/control/alerts/rules.h"
+#include "core/control/common/context.h"
+#include "core/wire/text.h"
+#include "core/wire/wire_metric.h"
+#include "lib/base/nearest.h"
+
+#include <string.h>
+
+#define TEXT_MAX DONE_WARNING_MAX
+
+/* Names of one kind, or of several. */
+struct names {
+    const char **items;
+    uint32_t count, room;
+    struct arena *mem;
+};
+
+static void add(struct names *n, struct bytes name)
+{
+    if (n->count == n->room) {
+        uint32_t room = n->room * 2 + 16;
+        const char **items = arena_array(n->mem, room, sizeof(*items));
+
+        if (n->count)
+            memcpy(items, n->items, n->count * sizeof(*items));
+        n->items = items;
+        n->room = room;
+    }
+    n->items[n->count++] = arena_str(n->mem, name);
+}
+
+static void add_services(struct names *n, const struct context *c)
+{
+    const struct service *s;
+
+    SERVICES_FOREACH(s, &c->catalog)
+    {
+        if (s->known)
+            add(n, s->row.name);
+    }
+}
+
+static void add_hosts(struct names *n, const struct context *c)
+{
+    for (const struct member *m = members_first(c->catalog.members); m;
+         m = members_next(c->catalog.members, m)) {
+        if (m->row && !m->forgotten)
+            add(n, m->row->name);
+    }
+}
+
+static void add_volumes(struct names *n, const struct context *c)
+{
+    for (uint32_t i = 0; i < c->catalog.volumes.count; i++)
+        add(n, c->catalog.volumes.items[i].name);
+}
+
+static void add_rules(struct names *n, const struct rule_set *set)
+{
+    for (uint32_t i = 0; i < set->rules_n; i++)
+        add(n, set->rules[i].name);
+}
+
+/* Whether one is meant by this part, which may be a *. */
+static bool has(const struct names *n, struct bytes part)
+{
+    for (uint32_t i = 0; i < n->count; i++) {
+        if (metric_matches(part, bytes_str(n->items[i])))
+            return true;
+    }
+    return bytes_equal_str(part, "*");
+}
+
+static void suggest(struct buf *out, const struct names *n, struct bytes name)
+{
+    const char *near = nearest(name, n->items, n->count);
+
+    if (near)
+        buf_printf(out, ": did you mean %s?", near);
+    else
+        buf_str(out, " now");
+}
+
+static void complain(struct buf *out, const struct names *n, const char *kind, struct bytes name)
+{
+    buf_printf(out, "there is no %s " BYTES_FMT, kind, BYTES_ARG(name));
+    suggest(out, n, name);
+}
+
+static struct bytes said(const struct buf *out, struct arena *mem)
+{
+    return wire_text_make(mem, buf_bytes(out), TEXT_MAX);
+}
+
+static struct bytes first_part(struct bytes what)
+{
+    const uint8_t *slash = what.len ? memchr(what.data, '/', what.len) : NULL;
+
+    return slash ? bytes_of(what.data, (size_t)(slash - what.data)) : what;
+}
+
+static struct bytes behind(struct bytes what, struct bytes part)
+{
+    size_t skip = part.len < what.len ? part.len + 1 : part.len;
+
+    return bytes_of(what.data + skip, what.len - skip);
+}
+
+/* ---- silences: RULE, SUBJECT or RULE/SUBJECT, where a subject may be SERVICE/SLOT ---- */
+
+struct bytes misnamed_silence(const struct context *c, const struct state *state, struct bytes what,
+                              struct arena *mem)
+{
+    struct names rules = {.mem = mem}, subjects = {.mem = mem}, all = {.mem = mem};
+    struct bytes first = first_part(what), rest = behind(what, first);
+    struct rule_set set = {0};
+    struct buf out = {0};
+
+    rules_load(&set, state);
+    add_rules(&rules, &set);
+    rules_deinit(&set);
+    add_services(&subjects, c);
+    add_hosts(&subjects, c);
+    add_volumes(&subjects, c);
+    for (uint32_t i = 0; i < rules.count; i++)
+        add(&all, bytes_str(rules.items[i]));
+    for (uint32_t i = 0; i < subjects.count; i++)
+        add(&all, bytes_str(subjects.items[i]));
+
+    if (has(&subjects, first) ||
+        (has(&rules, first) && (!rest.len || has(&subjects, first_part(rest)))))
+        ; /* all is there */
+    else if (has(&rules, first))
+        complain(&out, &subjects, "service or host", first_part(rest));
+    else if (rest.len && has(&subjects, first_part(rest)))
+        complain(&out, &rules, "rule", first);
+    else
+        complain(&out, &all, "rule, service or host", first);
+    struct bytes ret = said(&out, mem);
+
+    buf_deinit(&out);
+    return ret;
+}
+
+/* ---- rules ---- */
+
+/* What a rule of this name would switch off, or replace, without a file. */
+static bool switches_nothing(const struct alert_rule *rule, const struct names *defaults)
+{
+    return rule->off && !rule->series.len && !has(defaults, rule->name);
+}
+
+static void look_at(struct buf *out, const struct alert_rule *rule, const struct names *services,
+                    const struct names *hosts, const struct names *defaults)
+{
+    struct bytes of = first_part(rule->series), name = first_part(behind(rule->series, of));
+    bool is_host = bytes_equal_str(of, "member");
+    bool named = is_host || bytes_equal_str(of, "service") || bytes_equal_str(of, "instance");
+    const struct names *there = is_host ? hosts : services;
+
+    if (!switches_nothing(rule, defaults) && (!named || has(there, name)))
+        return;
+    buf_printf(out, "%s" BYTES_FMT ": ", out->len ? "; " : "", BYTES_ARG(rule->name));
+    if (switches_nothing(rule, defaults)) {
+        buf_str(out, "there is no rule of this name to turn off");
+        suggest(out, defaults, rule->name);
+    } else {
+        complain(out, there, is_host ? "host" : "service", name);
+    }
+}
+
+struct bytes misnamed_rules(const struct context *c, const struct alert_rules *put,
+                            struct arena *mem)
+{
+    struct names services = {.mem = mem}, hosts = {.mem = mem}, defaults = {.mem = mem};
+    struct buf out = {0};
+    uint32_t n;
+    const struct alert_rule *without_file = rules_defaults(&n);
+
+    add_services(&services, c);
+    add_hosts(&hosts, c);
+    for (uint32_t i = 0; i < n; i++)
+        add(&defaults, without_file[i].name);
+    for (uint32_t i = 0; i < put->rules_n; i++)
+        look_at(&out, &put->rules[i], &services, &hosts, &defaults);
+    struct bytes ret = said(&out, mem);
+
+    buf_deinit(&out);
+    return ret;
+}
+
+/* ---- work flows ---- */
+
+struct bytes misnamed_flows(const struct state *state, const struct heal_flows *put,
+                            const struct heal_flow *ready, uint32_t ready_n, struct arena *mem)
+{
+    struct names flows = {.mem = mem}, rules = {.mem = mem};
+    struct rule_set set = {0};
+    struct buf out = {0};
+
+    rules_load(&set, state);
+    add_rules(&rules, &set);
+    rules_deinit(&set);
+    for (uint32_t i = 0; i < ready_n; i++)
+        add(&flows, ready[i].name);
+    for (uint32_t i = 0; i < put->flows_n; i++) {
+        const struct heal_flow *f = &put->flows[i];
+        bool no_flow = f->off && !has(&flows, f->name);
+        bool no_rule = !f->off && f->trouble == HEAL_TROUBLE_ALERT && !has(&rules, f->rule);
+
+        if (!no_flow && !no_rule)
+            continue;
+        buf_printf(&out, "%s" BYTES_FMT ": ", out.len ? "; " : "", BYTES_ARG(f->name));
+        if (no_flow) {
+            buf_str(&out, "there is no flow of this name to turn off");
+            suggest(&out, &flows, f->name);
+        } else {
+            complain(&out, &rules, "alert rule", f->rule);
+        }
+    }
+    struct bytes ret = said(&out, mem);
+
+    buf_deinit(&out);
+    return ret;
+}

@@ -1,0 +1,384 @@
+#include "core/control/alerts/receivers.h"
+
+#include "core/control/alerts/alert_list.h"
+#include "core/control/alerts/evaluator.h"
+#include "core/control/alerts/facts.h"
+#include "core/control/alerts/rules.h"
+#include "core/control/common/context.h"
+#include "core/state/hash.h"
+#include "core/wire/text.h"
+#include "lib/base/mem.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+static void drop_list(struct told_list *l)
+{
+    mem_free(l->items);
+    *l = (struct told_list){0};
+}
+
+static void reset(struct receiver *r)
+{
+    drop_list(&r->seen);
+    drop_list(&r->sent);
+    drop_list(&r->recorded);
+    mem_free((void *)(uintptr_t)r->name.data);
+    *r = (struct receiver){0};
+}
+
+void receivers_deinit(struct receivers *n)
+{
+    for (uint32_t i = 0; i < RECEIVERS_MAX; i++)
+        reset(&n->items[i]);
+}
+
+/* ---- whose turn it is ---- */
+
+static struct bytes turn_key(struct bytes receiver, struct arena *mem)
+{
+    return bytes_str(arena_printf(mem, "%s" BYTES_FMT, ALERT_PREFIX_TURN, BYTES_ARG(receiver)));
+}
+
+static struct alert_turn_row turn_of(const struct turn *t, struct bytes receiver, struct arena *mem)
+{
+    struct alert_turn_row row;
+
+    if (!alert_row_get(t->state, turn_key(receiver, mem), &alert_turn_row_struct, &row, mem))
+        row = (struct alert_turn_row){0};
+    return row;
+}
+
+struct bytes receivers_problem(const struct turn *t, struct bytes receiver, struct arena *mem)
+{
+    struct alert_turn_row row = turn_of(t, receiver, mem);
+
+    /* Earlier versions record no reason. */
+    return row.failed && !row.why.len ? bytes_str("the last notification failed") : row.why;
+}
+
+static bool is_backing_off(const struct turn *t, const struct alert_turn_row *row, uint32_t hosts)
+{
+    kith_time pause_us = RECEIVERS_RETRY_MIN;
+
+    for (uint32_t i = hosts; i < row->failed && pause_us < RECEIVERS_RETRY_MAX; i++)
+        pause_us = kith_time_min(2 * pause_us, RECEIVERS_RETRY_MAX);
+    return row->failed >= hosts && t->wall_us / KITH_MS - pause_us / KITH_MS < row->at_ms;
+}
+
+static bool is_my_turn(const struct context *c, const struct turn *t, struct bytes receiver,
+                       const struct alert_turn_row *row)
+{
+    const struct members *members = c->catalog.members;
+    uint64_t own = hash64_pair(receiver, ulid_bytes(&c->self));
+    uint32_t alive = 0, before = 0;
+
+    for (const struct member *m = members_first(members); m; m = members_next(members, m)) {
+        if (m->state != MEMBER_STATE_ALIVE && !ulid_equal(&m->id, &c->self))
+            continue;
+        alive++;
+        before += hash64_pair(receiver, ulid_bytes(&m->id)) > own;
+    }
+    return alive && row->turn % alive == before && !is_backing_off(t, row, alive);
+}
+
+/* ---- what is new to a receiver ---- */
+
+static const struct alert_told *told_to(const struct alert_told_row *row, struct bytes receiver)
+{
+    for (uint32_t i = 0; i < row->told_n; i++) {
+        if (bytes_equal(row->told[i].receiver, receiver))
+            return &row->told[i];
+    }
+    return NULL;
+}
+
+enum due {
+    DUE_NOTHING,
+    DUE_NEWS,   /* it is sent, and recorded as sent */
+    DUE_REPEAT, /* Alertmanager has it, and needs it again from time to time */
+};
+
+/* An acknowledged alert is not announced. A resolution goes to the receivers that got the alert. */
+static enum due due_to(const struct turn *t, const struct alert_receiver *to,
+                       const struct alert *one, const struct alert_info *info, struct arena *mem)
+{
+    struct bytes key = alert_key(ALERT_PREFIX_TOLD, one->id, mem);
+    struct alert_told_row row = {0};
+
+    if (info->severity < to->severity)
+        return DUE_NOTHING;
+    (void)alert_row_get(t->state, key, &alert_told_row_struct, &row, mem);
+    const struct alert_told *told = told_to(&row, to->name);
+
+    if (!told || told->over)
+        return info->over_ms || info->silenced_ms || info->acked_by.len ? DUE_NOTHING : DUE_NEWS;
+    if (!to->alertmanager.len)
+        return info->over_ms && !info->silenced_ms ? DUE_NEWS : DUE_NOTHING;
+    /* Without its record, an acknowledged alert would no longer be repeated. */
+    int64_t left_ms = state_get(t->state, TABLE_ID_ALERT, key)->expires_ms - t->wall_us / KITH_MS;
+
+    return info->over_ms || left_ms < ALERT_KEEP / KITH_MS / 2 ? DUE_NEWS : DUE_REPEAT;
+}
+
+struct unheard {
+    struct alert_info *infos; /* one for each item of `list` */
+    struct told_list list;
+    struct alert_info *repeats;
+    uint32_t repeats_n;
+    struct arena mem;
+};
+
+static void gather(struct unheard *ret, const struct turn *t, const struct alert_receiver *to,
+                   bool repeat)
+{
+    uint32_t n, silences_n;
+    const struct alert *rows = alert_rows(t->state, &ret->mem, &n);
+    const struct silence_info *silences = alert_silences(t, &ret->mem, &silences_n);
+
+    ret->infos = arena_array(&ret->mem, n, sizeof(*ret->infos));
+    ret->repeats = arena_array(&ret->mem, repeat ? n : 0, sizeof(*ret->repeats));
+    ret->list.items = n ? mem_alloc(n * sizeof(*ret->list.items)) : NULL;
+    for (uint32_t i = 0; i < n && ret->list.count + ret->repeats_n < ALERT_LIST_ALERTS_MAX_ITEMS;
+         i++) {
+        struct alert_info info = alert_list_info(t, &rows[i], silences, silences_n, &ret->mem);
+        enum due due = due_to(t, to, &rows[i], &info, &ret->mem);
+
+        if (due == DUE_REPEAT && repeat)
+            ret->repeats[ret->repeats_n++] = info;
+        if (due != DUE_NEWS)
+            continue;
+        ret->infos[ret->list.count] = info;
+        ret->list.items[ret->list.count++] =
+            (struct told_item){.id = rows[i].id, .over = info.over_ms != 0};
+    }
+}
+
+static int by_id(const void *a, const void *b)
+{
+    const struct told_item *x = a, *y = b;
+
+    return x->id < y->id ? -1 : x->id > y->id;
+}
+
+static bool was_seen(const struct told_list *seen, const struct told_item *item)
+{
+    assert(item);
+    const struct told_item *found =
+        seen->items ? bsearch(item, seen->items, seen->count, sizeof(*item), by_id) : NULL;
+
+    return found && found->over == item->over;
+}
+
+/* ---- records of deliveries ---- */
+
+static bool is_receiver(const struct rule_set *rules, struct bytes name)
+{
+    for (uint32_t i = 0; i < rules->receivers_n; i++) {
+        if (bytes_equal(rules->receivers[i].name, name))
+            return true;
+    }
+    return false;
+}
+
+static void mark(const struct rule_set *rules, struct turn *t, struct bytes receiver,
+                 const struct told_item *item)
+{
+    struct alert_told told[RECEIVERS_MAX];
+    struct alert_told_row before = {0}, now = {.told = told};
+    struct arena mem = {0};
+    struct bytes key = alert_key(ALERT_PREFIX_TOLD, item->id, &mem);
+
+    (void)alert_row_get(t->state, key, &alert_told_row_struct, &before, &mem);
+    told[now.told_n++] = (struct alert_told){.receiver = receiver, .over = item->over};
+    for (uint32_t i = 0; i < before.told_n && now.told_n < RECEIVERS_MAX; i++) {
+        if (!bytes_equal(before.told[i].receiver, receiver) &&
+            is_receiver(rules, before.told[i].receiver))
+            told[now.told_n++] = before.told[i];
+    }
+    (void)alert_row_put(t, key, &alert_told_row_struct, &now, ALERT_KEEP);
+    arena_deinit(&mem);
+}
+
+static bool is_recorded(const struct turn *t, struct bytes receiver, const struct told_item *item)
+{
+    struct alert_told_row row = {0};
+    struct arena mem = {0};
+
+    (void)alert_row_get(t->state, alert_key(ALERT_PREFIX_TOLD, item->id, &mem),
+                        &alert_told_row_struct, &row, &mem);
+    const struct alert_told *told = told_to(&row, receiver);
+    bool recorded = told && told->over == item->over;
+
+    arena_deinit(&mem);
+    return recorded;
+}
+
+static void restore_records(struct receiver *r, const struct rule_set *rules, struct turn *t)
+{
+    for (uint32_t i = 0; i < r->recorded.count; i++) {
+        if (!is_recorded(t, r->name, &r->recorded.items[i]))
+            mark(rules, t, r->name, &r->recorded.items[i]);
+    }
+}
+
+/* ---- telling ---- */
+
+static bool is_about_a_host_itself(const struct alert_info *info)
+{
+    return !info->over_ms && evaluator_is_own(info->series);
+}
+
+static bool has_alert_of_a_host_itself(const struct unheard *news)
+{
+    uint32_t i = 0;
+
+    while (i < news->list.count && !is_about_a_host_itself(&news->infos[i]))
+        i++;
+    return i < news->list.count;
+}
+
+/* Whether this new alert or resolution waits for a later pass. */
+static bool waits(const struct receivers *n, const struct receiver *r, const struct unheard *news,
+                  uint32_t index, kith_time now_us)
+{
+    const struct told_item *item = &news->list.items[index];
+
+    if (!was_seen(&r->seen, item))
+        return true;
+    return !item->over && (now_us < n->settled_us ||
+                           (r->held_back && !is_about_a_host_itself(&news->infos[index])));
+}
+
+static void send(struct receivers *n, struct receiver *r, const struct alert_receiver *to,
+                 const struct unheard *news, struct turn *t)
+{
+    struct arena mem = {0};
+    struct alert_info *infos =
+        arena_array(&mem, news->list.count + news->repeats_n, sizeof(*infos));
+    struct alert_list list = {.alerts = infos, .more = alert_rows_more(t->state, &mem)};
+    struct buf out = {0};
+
+    r->sent.items = news->list.count ? mem_alloc(news->list.count * sizeof(*r->sent.items)) : NULL;
+    for (uint32_t i = 0; i < news->list.count; i++) {
+        if (waits(n, r, news, i, t->now_us))
+            continue;
+        infos[list.alerts_n++] = news->infos[i];
+        r->sent.items[r->sent.count++] = news->list.items[i];
+    }
+    for (uint32_t i = 0; i < news->repeats_n; i++)
+        infos[list.alerts_n++] = news->repeats[i];
+    if (news->repeats_n)
+        r->resend_us = t->now_us + RECEIVERS_RESEND;
+    if (list.alerts_n) {
+        alert_list_encode(&out, &list);
+        r->number = ++n->last;
+        r->until_us = t->now_us + RECEIVERS_TIMEOUT;
+        effects_add(t->out, &(struct effect){.kind = EFFECT_NOTIFY,
+                                             .notify = {.number = r->number,
+                                                        .webhook = to->webhook,
+                                                        .mail = to->mail,
+                                                        .alertmanager = to->alertmanager,
+                                                        .cluster = t->post->cluster,
+                                                        .alerts = buf_bytes(&out)}});
+    } else {
+        drop_list(&r->sent);
+    }
+    buf_deinit(&out);
+    arena_deinit(&mem);
+}
+
+static void step(struct receivers *n, const struct rule_set *rules, uint32_t index,
+                 struct context *c, struct turn *t)
+{
+    const struct alert_receiver *to = &rules->receivers[index];
+    struct receiver *r = &n->items[index];
+    struct unheard news = {0};
+    struct alert_turn_row row = turn_of(t, to->name, &news.mem);
+
+    if (!bytes_equal(r->name, to->name)) { /* the list of receivers is another */
+        reset(r);
+        r->name = bytes_of(mem_copy(to->name.data, to->name.len), to->name.len);
+    }
+    if (r->number && t->now_us >= r->until_us) {
+        r->number = 0;
+        drop_list(&r->sent);
+    }
+    bool sends = is_my_turn(c, t, to->name, &row);
+
+    if (!sends || t->now_us >= r->recheck_us) /* the next sender's records are newer */
+        drop_list(&r->recorded);
+    restore_records(r, rules, t);
+    if (!r->number && sends) {
+        gather(&news, t, to, to->alertmanager.len && (row.failed || t->now_us >= r->resend_us));
+        r->held_back = facts_is_minority(&c->catalog) && has_alert_of_a_host_itself(&news);
+        if (news.list.count || news.repeats_n)
+            send(n, r, to, &news, t);
+    }
+    drop_list(&r->seen);
+    r->seen = news.list;
+    arena_deinit(&news.mem);
+}
+
+void receivers_step(struct receivers *n, const struct rule_set *rules, struct context *c,
+                    struct turn *t)
+{
+    size_t dead = members_dead(c->catalog.members);
+
+    if (dead < n->dead &&
+        (!n->returned_us || t->now_us >= n->returned_us + RECEIVERS_SETTLE_APART)) {
+        n->returned_us = t->now_us;
+        n->settled_us = t->now_us + RECEIVERS_SETTLE;
+    }
+    n->dead = dead;
+    for (uint32_t i = 0; i < rules->receivers_n && i < RECEIVERS_MAX; i++)
+        step(n, rules, i, c, t);
+}
+
+/* ---- the answer ---- */
+
+static void take_turn(struct turn *t, struct bytes receiver, struct bytes why)
+{
+    bool failed = why.len > 0;
+    struct arena mem = {0};
+    struct alert_turn_row row = turn_of(t, receiver, &mem);
+
+    if (failed || row.failed) {
+        row.turn += failed;
+        row.failed = failed ? row.failed + 1 : 0;
+        row.at_ms = t->wall_us / KITH_MS;
+        row.why = wire_text_make(&mem, why, ALERT_TURN_ROW_WHY_MAX);
+        (void)alert_row_put(t, turn_key(receiver, &mem), &alert_turn_row_struct, &row,
+                            /* keep_us= */ 0);
+    }
+    arena_deinit(&mem);
+}
+
+void receivers_answered(struct receivers *n, const struct rule_set *rules, struct context *c,
+                        struct turn *t, const struct event_notified *e)
+{
+    struct receiver *r = n->items;
+
+    while (r < n->items + RECEIVERS_MAX && r->number != e->number)
+        r++;
+    if (r == n->items + RECEIVERS_MAX || !e->number)
+        return;
+    if (e->why.len)
+        effect_log(t->out, LOG_WARN_, "cannot notify the receiver " BYTES_FMT ": " BYTES_FMT,
+                   BYTES_ARG(r->name), BYTES_ARG(e->why));
+    for (uint32_t i = 0; i < r->sent.count && !e->why.len; i++)
+        mark(rules, t, r->name, &r->sent.items[i]);
+    if (!e->why.len && r->sent.count) {
+        drop_list(&r->recorded);
+        r->recorded = r->sent;
+        r->sent = (struct told_list){0};
+        r->recheck_us = t->now_us + RECEIVERS_RECHECK;
+    }
+    if (!e->why.len && r->held_back)
+        n->settled_us = t->now_us + RECEIVERS_SETTLE;
+    take_turn(t, r->name, e->why);
+    r->number = 0;
+    drop_list(&r->sent);
+    c->counts.alerts_sent += !e->why.len;
+}

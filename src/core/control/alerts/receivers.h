@@ -1,0 +1,83 @@
+#ifndef KITH_CONTROL_RECEIVERS_H
+#define KITH_CONTROL_RECEIVERS_H
+/*
+ * Sends alert notifications. For each receiver, the sender is the first live host by rendezvous hashing of both names.
+ * It sends all new alerts together, after seeing them in two consecutive passes: by then it knows what other hosts have
+ * sent, also after a partition. Each notification is recorded in a row, so the next sender continues where this one
+ * stopped.
+ *
+ * A host that cannot reach the receiver records why, and passes the turn to the next one. Once all hosts have failed,
+ * the pause between attempts doubles from RECEIVERS_RETRY_MIN to RECEIVERS_RETRY_MAX. An alert that stays active is
+ * sent again after ALERT_KEEP.
+ *
+ * Alertmanager resolves an alert that is not repeated. So it gets its firing alerts every RECEIVERS_RESEND, and an
+ * acknowledgement or a silence only holds back an alert that it does not have yet.
+ *
+ * The senders for different receivers share an alert's row, and of two concurrent writes one is lost. So for
+ * RECEIVERS_RECHECK a sender looks for its record in each pass, and writes it again if it is gone.
+ *
+ * When a dead host returns, new alerts wait for RECEIVERS_SETTLE, so that those which the end of a partition has
+ * outdated can resolve first. That happens at most once in RECEIVERS_SETTLE_APART, or a flapping host would block them.
+ *
+ * A host without a majority may be the isolated one, and then reaches the receiver only as the partition ends. So it
+ * first sends the alerts about itself, such as no-majority, and the others RECEIVERS_SETTLE after their delivery.
+ *
+ * Each side of a partition that reaches the receiver sends once. If a sender exits between the receiver's response and
+ * its own disk write, the next one sends the notification again.
+ */
+#include "core/state/turn.h"
+#include "core/wire/gen/alert.h"
+#include "lib/base/time.h"
+
+#define RECEIVERS_MAX          ALERT_RULES_RECEIVERS_MAX_ITEMS
+#define RECEIVERS_RETRY_MIN    (5 * KITH_SEC)
+#define RECEIVERS_RETRY_MAX    (1 * KITH_MIN)
+#define RECEIVERS_RESEND       (30 * KITH_SEC)
+#define RECEIVERS_SETTLE       (15 * KITH_SEC)
+#define RECEIVERS_SETTLE_APART (1 * KITH_MIN)
+#define RECEIVERS_RECHECK                                                                          \
+    (1 * KITH_MIN) /* a pass for each receiver, since one write wins in each */
+#define RECEIVERS_TIMEOUT (2 * KITH_MIN) /* for the shell's answer */
+
+struct context;
+struct rule_set;
+
+struct told_item {
+    uint64_t id;
+    bool over;
+};
+
+struct told_list {
+    struct told_item *items; /* by id */
+    uint32_t count;
+};
+
+struct receiver {
+    struct told_list seen;     /* to be told, at the last look */
+    struct told_list sent;     /* on the way, while number is not 0 */
+    struct told_list recorded; /* delivered by this host, and checked until recheck_us */
+    kith_time recheck_us;
+    struct bytes name; /* whom to, in memory of its own */
+    uint64_t number;
+    kith_time until_us;
+    bool held_back;      /* `sent` has only the alerts about this host */
+    kith_time resend_us; /* Alertmanager: when this host repeats the firing alerts */
+};
+
+struct receivers { /* a zeroed one is valid and empty */
+    struct receiver items[RECEIVERS_MAX];
+    uint64_t last;
+    size_t dead;           /* hosts, at the last pass */
+    kith_time returned_us; /* when the return of a host last delayed the alerts; 0: never */
+    kith_time settled_us;  /* no new alert is sent before */
+};
+
+void receivers_deinit(struct receivers *n);
+/* Why the last notification to this receiver failed, in mem. Empty if it was delivered, or if there was none. */
+struct bytes receivers_problem(const struct turn *t, struct bytes receiver, struct arena *mem);
+void receivers_step(struct receivers *n, const struct rule_set *rules, struct context *c,
+                    struct turn *t);
+void receivers_answered(struct receivers *n, const struct rule_set *rules, struct context *c,
+                        struct turn *t, const struct event_notified *e);
+
+#endif

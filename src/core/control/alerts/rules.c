@@ -1,0 +1,305 @@
+#include "core/control/alerts/rules.h"
+
+#include "core/wire/wire_metric.h"
+
+#define COUNT(array) ((uint32_t)(sizeof(array) / sizeof((array)[0])))
+#define TEXT(text)                                                                                 \
+    {                                                                                              \
+        (const uint8_t *)(text), sizeof(text) - 1                                                  \
+    }
+#define WHOLE  1000ull /* of a count, a percentage or a millisecond */
+#define DAY_MS (24ull * 3600 * 1000)
+#define MIN_MS (60u * 1000)
+
+static const struct alert_rule defaults[] = {
+    {.name = TEXT("host-gone"),
+     .series = TEXT("member/*/gone"),
+     .when = TEXT("member/*/gone > 0 for 1m"),
+     .for_ms = 1 * MIN_MS,
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .says = TEXT("host {subject} does not respond"),
+     .advice = TEXT(
+         "Check its power and network, and whether kithd runs there: `kith probe`. If it will not come back: `kith forget {subject}`.")},
+    {.name = TEXT("no-majority"),
+     .series = TEXT("kith/no_majority"),
+     .when = TEXT("kith/no_majority > 0 for 1m"),
+     .for_ms = 1 * MIN_MS,
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .says =
+         TEXT("{subject} sees no majority of the voters: locks, jobs and leases are not granted"),
+     .advice = TEXT("`kith members -o wide` lists the voters. Bring the missing ones back. If they "
+                    "are permanently lost: `kith voters reset`.")},
+    {.name = TEXT("service-short"),
+     .series = TEXT("service/*/missing"),
+     .when = TEXT("service/*/missing > 0 for 2m"),
+     .for_ms = 2 * MIN_MS,
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .says = TEXT("service {subject} has fewer healthy instances than desired"),
+     .advice = TEXT(
+         "`kith why {subject}` shows what they wait for, and `kith logs {subject}` shows their output.")},
+    {.name = TEXT("no-room"),
+     .series = TEXT("service/*/unplaced"),
+     .when = TEXT("service/*/unplaced > 0 for 2m"),
+     .for_ms = 2 * MIN_MS,
+     .says = TEXT("service {subject} needs more instances, and no host has capacity"),
+     .advice =
+         TEXT("Add a host, or see what uses the capacity: `kith advise`, `kith why {subject}`.")},
+    {.name = TEXT("job-failed"),
+     .series = TEXT("service/*/failed"),
+     .when = TEXT("service/*/failed > 0"),
+     .says = TEXT("the last run of job {subject} failed"),
+     .advice = TEXT(
+         "`kith jobs {subject}` shows the result, and `kith logs RUN` the output. `kith run {subject}` runs it again.")},
+    {.name = TEXT("trial-withdrawn"),
+     .series = TEXT("service/*/trial_withdrawn"),
+     .when = TEXT("service/*/trial_withdrawn > 0"),
+     .says = TEXT("a canary of {subject} failed and no longer gets requests"),
+     .advice = TEXT(
+         "`kith why {subject}` shows which one, and why. Apply {subject} without it in `traffic:`, or with another percentage to try it again.")},
+    {.name = TEXT("receiver-failing"),
+     .series = TEXT("receiver/*/failing"),
+     .when = TEXT("receiver/*/failing > 0 for 1m"),
+     .for_ms = 1 * MIN_MS,
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .says = TEXT("notifications do not reach the receiver {subject}"),
+     .advice = TEXT(
+         "Check that the hosts can reach it. `kith alerts rules` shows its address and the last error.")},
+    {.name = TEXT("not-mended"),
+     .series = TEXT("*/*/unmended"),
+     .when = TEXT("*/*/unmended > 0"),
+     .says = TEXT("auto-remediation could not fix {subject}"),
+     .advice = TEXT("`kith heal` shows what was tried.")},
+    {.name = TEXT("disk-full"),
+     .series = TEXT("host/disk"),
+     .when = TEXT("host/disk > 95 % for 1m"),
+     .value = 95 * WHOLE,
+     .unit = FIGURE_UNIT_PERCENT,
+     .for_ms = 1 * MIN_MS,
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .says = TEXT("the disk of {subject} is nearly full"),
+     .advice = TEXT(
+         "Free space on the file system of kithd's data directory, or `kith drain {subject}`: a host with a full disk refuses changes.")},
+    {.name = TEXT("disk-full-soon"),
+     .series = TEXT("host/disk_full_in"),
+     .when = TEXT("host/disk_full_in < 3d for 30m"),
+     .below = true,
+     .value = 3 * DAY_MS * WHOLE,
+     .unit = FIGURE_UNIT_MS,
+     .for_ms = 30 * MIN_MS,
+     .says = TEXT("the disk of {subject} will be full within three days at this rate"),
+     .advice = TEXT("`kith plot {subject} disk --since 7d` shows when the growth began.")},
+    {.name = TEXT("memory-short"),
+     .series = TEXT("host/memory"),
+     .when = TEXT("host/memory > 95 % for 10m"),
+     .value = 95 * WHOLE,
+     .unit = FIGURE_UNIT_PERCENT,
+     .for_ms = 10 * MIN_MS,
+     .says = TEXT("{subject} is nearly out of memory"),
+     .advice = TEXT(
+         "`kith top` shows what uses it. Set resources.limits, or move a service with `kith move`.")},
+    {.name = TEXT("certificate-ends"),
+     .series = TEXT("kith/certificate_left"),
+     .when = TEXT("kith/certificate_left < 14d"),
+     .below = true,
+     .value = 14 * DAY_MS * WHOLE,
+     .unit = FIGURE_UNIT_MS,
+     .says = TEXT("the HTTPS certificate of {subject} expires within two weeks"),
+     .advice = TEXT("Replace the file that --http-cert names.")},
+    {.name = TEXT("disk-stands-still"),
+     .series = TEXT("kith/unstored"),
+     .when = TEXT("kith/unstored > 10 for 1m"),
+     .value = 10 * WHOLE,
+     .for_ms = 1 * MIN_MS,
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .says = TEXT("writes to the disk of {subject} are stalled"),
+     .advice = TEXT(
+         "The host stays in the cluster and refuses changes until the disk recovers: see `dmesg` there.")},
+    {.name = TEXT("mesh-out"),
+     .series = TEXT("kith/mesh_out"),
+     .when = TEXT("kith/mesh_out > 0 for 30s"),
+     .for_ms = MIN_MS / 2,
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .says =
+         TEXT("the mesh of {subject} is down: nothing on that host can reach a service through it"),
+     .advice =
+         TEXT("`kith why SERVICE -a {subject}` shows the reason, for any service with `mesh:`.")},
+    {.name = TEXT("network-out"),
+     .series = TEXT("kith/network_out"),
+     .when = TEXT("kith/network_out > 0 for 30s"),
+     .for_ms = MIN_MS / 2,
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .says = TEXT("private networks do not work on {subject}"),
+     .advice = TEXT("The log of its kithd has the cause and the remedy.")},
+    {.name = TEXT("port-taken"),
+     .series = TEXT("kith/ports_taken"),
+     .when = TEXT("kith/ports_taken > 0 for 30s"),
+     .for_ms = MIN_MS / 2,
+     .severity = ALERT_SEVERITY_WARNING,
+     .says = TEXT("another program on {subject} has a published port"),
+     .advice = TEXT("`kith ports` names the port and the program.")},
+    {.name = TEXT("ingress-certificate"),
+     .series = TEXT("kith/ingress_certificate_bad"),
+     .when = TEXT("kith/ingress_certificate_bad > 0 for 30s"),
+     .for_ms = MIN_MS / 2,
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .says = TEXT("an HTTPS ingress certificate on {subject} cannot be used"),
+     .advice = TEXT(
+         "`kith why SERVICE -a {subject}` shows which one, for any service with `ingress:`. It is loaded once its file is complete.")},
+    {.name = TEXT("https-expiring"),
+     .series = TEXT("service/*/https_used"),
+     .when = TEXT("service/*/https_used > 83 %"),
+     .value = 83 * WHOLE,
+     .unit = FIGURE_UNIT_PERCENT,
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .says = TEXT("a certificate of {subject} has less than a sixth of its lifetime left"),
+     .advice = TEXT(
+         "`kith why {subject}` shows why it was not renewed. Replace a certificate of your own with `kith secret set`.")},
+    {.name = TEXT("backup-failed"),
+     .series = TEXT("service/*/backup_failed"),
+     .when = TEXT("service/*/backup_failed > 0"),
+     .says = TEXT("the last backup of {subject} has failed"),
+     .advice = TEXT("`kith backups {subject}` shows the reason.")},
+    {.name = TEXT("backup-overdue"),
+     .series = TEXT("service/*/backup_overdue"),
+     .when = TEXT("service/*/backup_overdue > 0"),
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .says = TEXT("{subject} has missed two backups in a row"),
+     .advice = TEXT("`kith backups {subject}` shows the age of the last one, and the reason.")},
+    {.name = TEXT("volume-degraded"),
+     .series = TEXT("volume/*/degraded"),
+     .when = TEXT("volume/*/degraded > 0 for 1m"),
+     .for_ms = 1 * MIN_MS,
+     .says = TEXT("a standby copy of the volume {subject} is missing or behind"),
+     .advice = TEXT("`kith volumes` shows the age of each copy, and the reason.")},
+    {.name = TEXT("volume-unavailable"),
+     .series = TEXT("volume/*/unavailable"),
+     .when = TEXT("volume/*/unavailable > 0 for 1m"),
+     .for_ms = 1 * MIN_MS,
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .says = TEXT("the volume {subject} is unavailable, and has not failed over"),
+     .advice = TEXT(
+         "Bring its host back. Otherwise `kith exposure` shows what is left: `kith volume promote` continues with a standby copy, and `kith volume move --empty` and `kith restore` with a backup.")},
+    {.name = TEXT("shared-user"),
+     .series = TEXT("service/*/shared_user"),
+     .when = TEXT("service/*/shared_user > 0"),
+     .says =
+         TEXT("service {subject} runs as the shared default user, and a limited role may run it"),
+     .advice =
+         TEXT("That role can read the data of all services with this user. Have its team apply "
+              "{subject} again, or apply it with `user: auto`.")},
+    {.name = TEXT("audit-unwritten"),
+     .series = TEXT("kith/audit_unwritten"),
+     .when = TEXT("kith/audit_unwritten > 0 for 30s"),
+     .for_ms = MIN_MS / 2,
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .says = TEXT("{subject} cannot write the files of its audit log"),
+     .advice = TEXT(
+         "`kith audit {subject}` shows the reason. No line is lost, but the host refuses changes once 32 MiB of lines are pending.")},
+    {.name = TEXT("audit-broken"),
+     .series = TEXT("member/*/audit_broken"),
+     .when = TEXT("member/*/audit_broken > 0"),
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .says = TEXT("the audit log of {subject} has lost lines"),
+     .advice = TEXT(
+         "`kith audit verify {subject}` names the first one. Find out who removed its files or restored its data directory from a copy. This alert ends after a day.")},
+    {.name = TEXT("bus-growing"),
+     .series = TEXT("service/*/growing"),
+     .when = TEXT("service/*/growing > 0 for 2m"),
+     .for_ms = 2 * MIN_MS,
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .says =
+         TEXT("the message bus has not finished growing: queues and streams are closed or missing"),
+     .advice = TEXT(
+         "If `kith messages grow` was interrupted, run it again with the same directory: `kith messages` names it.")},
+    {.name = TEXT("standby-behind"),
+     .series = TEXT("realm/*/behind"),
+     .when = TEXT("realm/*/behind > 5m"),
+     .value = 5ull * MIN_MS * WHOLE,
+     .unit = FIGURE_UNIT_MS,
+     .says = TEXT("the standby cluster of {subject} is behind"),
+     .advice = TEXT(
+         "`kith standby {subject}` shows since when, and `kith bridges` whether the clusters are connected. If the active cluster is lost, so are the writes since then.")},
+    {.name = TEXT("clock-off"),
+     .series = TEXT("kith/clock_off"),
+     .when = TEXT("kith/clock_off > 0s for 1m"),
+     .unit = FIGURE_UNIT_MS,
+     .for_ms = 1 * MIN_MS,
+     .says = TEXT("the clock of {subject} differs from most other hosts by more than 30 s"),
+     .advice = TEXT("Check that time is synchronised there: `timedatectl`.")},
+};
+
+static bool names(const struct alert_rules *put, struct bytes name)
+{
+    for (uint32_t i = 0; i < put->rules_n; i++) {
+        if (bytes_equal(put->rules[i].name, name))
+            return true;
+    }
+    return false;
+}
+
+const struct alert_rule *rules_defaults(uint32_t *ret_n)
+{
+    *ret_n = COUNT(defaults);
+    return defaults;
+}
+
+/* What stands behind the last slash. */
+static size_t last_part(struct bytes series)
+{
+    size_t at = series.len;
+
+    while (at > 0 && series.data[at - 1] != '/')
+        at--;
+    return at;
+}
+
+const struct bytes *rules_anomaly_series(const struct rule_set *r, struct arena *mem,
+                                         uint32_t *ret_n)
+{
+    struct bytes *ret = arena_array(mem, r->rules_n, sizeof(*ret));
+    const struct bytes mark = bytes_str(METRIC_ANOMALY);
+
+    *ret_n = 0;
+    for (uint32_t i = 0; i < r->rules_n; i++) {
+        struct bytes series = r->rules[i].series;
+        size_t at = last_part(series), len = series.len - at;
+
+        if (r->rules[i].off || !bytes_starts(bytes_of(series.data + at, len), mark))
+            continue;
+        ret[(*ret_n)++] = bytes_str(arena_printf(mem, "%.*s%.*s", (int)at,
+                                                 (const char *)series.data, (int)(len - mark.len),
+                                                 (const char *)series.data + at + mark.len));
+    }
+    return ret;
+}
+
+void rules_load(struct rule_set *r, const struct state *state)
+{
+    struct alert_rules put = {0};
+    struct wire_error err;
+    struct row row;
+
+    rules_deinit(r);
+    if (state_look(state, TABLE_ID_ALERT, bytes_str(ALERT_KEY_RULES), &row) &&
+        alert_rules_decode(&put, arena_bytes(&r->mem, row.value), &r->mem, &err) != 0)
+        put = (struct alert_rules){0};
+    struct alert_rule *rules = arena_array(&r->mem, put.rules_n + COUNT(defaults), sizeof(*rules));
+
+    for (uint32_t i = 0; i < put.rules_n; i++)
+        rules[r->rules_n++] = put.rules[i];
+    for (uint32_t i = 0; i < COUNT(defaults) && !put.no_defaults; i++) {
+        if (!names(&put, defaults[i].name))
+            rules[r->rules_n++] = defaults[i];
+    }
+    r->rules = rules;
+    r->put_n = put.rules_n;
+    r->no_defaults = put.no_defaults;
+    r->receivers = put.receivers;
+    r->receivers_n = put.receivers_n;
+}
+
+void rules_deinit(struct rule_set *r)
+{
+    arena_deinit(&r->mem);
+    *r = (struct rule_set){0};
+}

@@ -1,0 +1,22 @@
+#ifndef KITH_CONTROL_ALERTS_SHARED_USER_H
+#define KITH_CONTROL_ALERTS_SHARED_USER_H
+/*
+ * Finds the services that break the isolation of teams: they run as the shared default user (catalog/own_users.h), and
+ * a team may run programs in them. A team is a role that may run some services, but neither all of them nor on node:*.
+ */
+#include "core/auth/rolebook.h"
+#include "core/control/catalog/catalog.h"
+
+struct teams {
+    const struct rolebook *book;
+    struct bytes *roles; /* borrowed from the book */
+    uint32_t roles_n;
+};
+
+/* In mem. None while some hosts cannot give a service a user id of its own. */
+struct teams shared_user_teams(const struct catalog *c, const struct rolebook *book,
+                               struct arena *mem);
+bool shared_user_is_exposed(const struct teams *teams, const struct catalog *c,
+                            const struct service *s);
+
+#endif

@@ -1,0 +1,442 @@
+#include "core/control/audit/audit.h"
+
+#include "core/state/journal.h"
+#include "lib/base/mem.h"
+
+#include <stdlib.h>
+
+#define LOCAL_LINE  "audit/line/" /* and its number */
+#define LOCAL_FILED "audit/filed" /* the last line that is in the files */
+
+struct audit *audit_new(const struct members *members)
+{
+    struct audit *a = mem_alloc(sizeof(*a));
+
+    a->members = members;
+    return a;
+}
+
+void audit_free(struct audit *a)
+{
+    buf_deinit(&a->unfiled);
+    buf_deinit(&a->why);
+    outflow_deinit(&a->outflow);
+    witness_deinit(&a->witness);
+    keys_wipe(&a->pair, sizeof(a->pair));
+    mem_free(a);
+}
+
+/* ---- lines ---- */
+
+static void put_line(struct turn *t, uint64_t number, struct bytes line)
+{
+    struct buf name = {0};
+
+    buf_printf(&name, LOCAL_LINE "%llu", (unsigned long long)number);
+    state_put_local(t->state, buf_bytes(&name), line);
+    buf_deinit(&name);
+}
+
+void audit_write(struct audit *a, struct turn *t, struct audit_entry entry)
+{
+    const struct member *self = members_get(a->members, &a->self);
+    size_t before = a->unfiled.len;
+
+    entry.wall_ms = t->wall_us / KITH_MS;
+    entry.node = a->self;
+    if (self && self->row)
+        entry.host = self->row->name;
+    audit_line_write(&a->unfiled, &a->chain, &entry);
+    put_line(t, a->chain.number, bytes_of(a->unfiled.data + before, a->unfiled.len - before));
+}
+
+/* What the daemon itself has done. */
+static void write_own(struct audit *a, struct turn *t, const char *verb, struct audit_entry entry)
+{
+    entry.verb = bytes_str(verb);
+    entry.who = bytes_str("kithd");
+    entry.result = bytes_str("done");
+    audit_write(a, t, entry);
+}
+
+bool audit_is_full(const struct audit *a)
+{
+    return a->unfiled.len >= AUDIT_BACKLOG;
+}
+
+/* ---- settings ---- */
+
+struct audit_settings audit_settings_now(const struct state *state)
+{
+    struct audit_settings ret = {0};
+    struct wire_error err;
+    struct row row;
+
+    if (state_look(state, TABLE_ID_AUDIT, bytes_str(AUDIT_SETTINGS), &row))
+        (void)audit_settings_decode(&ret, row.value, /* mem= */ NULL, &err);
+    if (ret.size_bytes < AUDIT_SIZE_MIN)
+        ret.size_bytes = AUDIT_SIZE;
+    if (ret.age_ms < AUDIT_AGE_MIN / KITH_MS)
+        ret.age_ms = AUDIT_AGE / KITH_MS;
+    return ret;
+}
+
+struct unit {
+    uint64_t worth;
+    const char *name;
+};
+
+/* In the first of the units that it is a whole number of; the last one is worth 1. */
+static void print_amount(struct buf *out, const char *what, uint64_t amount,
+                         const struct unit *unit)
+{
+    while (amount % unit->worth)
+        unit++;
+    if (amount)
+        buf_printf(out, "%s %llu%s, ", what, (unsigned long long)(amount / unit->worth),
+                   unit->name);
+}
+
+void audit_print_settings(struct buf *out, uint64_t size_bytes, uint64_t age_ms, bool all)
+{
+    static const struct unit sizes[] = {
+        {1u << 30, "GiB"}, {1u << 20, "MiB"}, {1u << 10, "KiB"}, {1, "B"}};
+    static const struct unit ages[] = {
+        {86400000, "d"}, {3600000, "h"}, {60000, "m"}, {1000, "s"}, {1, "ms"}};
+
+    print_amount(out, "size", size_bytes, sizes);
+    print_amount(out, "age", age_ms, ages);
+    buf_str(out, all ? "with --all" : "without --all");
+}
+
+static void write_settings(struct audit *a, struct turn *t, const struct audit_settings *now)
+{
+    struct buf detail = {0};
+
+    buf_append(&detail, now->changed_by.data, now->changed_by.len);
+    if (now->on) {
+        buf_str(&detail, ": ");
+        audit_print_settings(&detail, now->size_bytes, now->age_ms, now->all);
+    }
+    write_own(a, t, now->on ? "audit_on" : "audit_off",
+              (struct audit_entry){.detail = buf_bytes(&detail)});
+    buf_deinit(&detail);
+}
+
+/* Every host's log says when it began, ended or got other settings, and by whose word: where that was asked for,
+ * the request's line. */
+static void take_settings(struct audit *a, struct turn *t, const struct row *row)
+{
+    struct audit_settings now = audit_settings_now(t->state);
+    bool keeps_otherwise = now.size_bytes != a->settings.size_bytes ||
+                           now.age_ms != a->settings.age_ms || now.all != a->settings.all;
+
+    if ((now.on != a->settings.on || (now.on && keeps_otherwise)) &&
+        !ulid_equal(&row->origin, &a->self))
+        write_settings(a, t, &now);
+    a->settings = now;
+    a->settings.changed_by = (struct bytes){0};
+}
+
+/* ---- breaks ---- */
+
+/* The line is followed by a head, with which the others hear of it. */
+static void tell_break(struct audit *a, struct turn *t, const struct ulid *node, uint64_t line,
+                       const char *what)
+{
+    const struct member *m = members_get(a->members, node);
+    struct ulid_text id = ulid_text(node);
+    struct bytes host = m && m->row ? m->row->name : bytes_str(id.s);
+    struct arena mem = {0};
+    struct bytes object = bytes_str(arena_printf(&mem, "node:" BYTES_FMT, BYTES_ARG(host)));
+    const char *text = arena_printf(&mem, "line %llu %s", (unsigned long long)line, what);
+
+    breaks_add(&a->breaks, &(struct audit_break){*node, t->wall_us / KITH_MS}, 1, t->wall_us);
+    effect_log(t->out, LOG_ERROR_,
+               "the audit log of " BYTES_FMT " is broken: %s; see `kith audit verify " BYTES_FMT
+               "`",
+               BYTES_ARG(host), text, BYTES_ARG(host));
+    journal_add(t->journal, t->wall_us / KITH_MS, "audit-broken", host, "%s", text);
+    write_own(a, t, "audit_broken",
+              (struct audit_entry){.objects = &object, .objects_n = 1, .detail = bytes_str(text)});
+    arena_deinit(&mem);
+}
+
+/* Its own row comes back to a host whose data folder was put back from a copy. */
+static void take_head(struct audit *a, struct turn *t, const struct row *row)
+{
+    int64_t from_ms = t->wall_us / KITH_MS - (int64_t)a->settings.age_ms;
+    struct audit_head_row says;
+    struct audit_head head;
+    struct arena mem = {0};
+    struct wire_error err;
+    uint64_t lost = 0;
+
+    if (row->value.len && audit_head_row_decode(&says, row->value, &mem, &err) == 0 &&
+        audit_head_read(&head, says.note) && bytes_equal(ulid_bytes(&head.node), row->key)) {
+        breaks_add(&a->breaks, says.breaks, says.breaks_n, t->wall_us);
+        if (!ulid_equal(&head.node, &a->self))
+            lost = witness_take(&a->witness, t, &says, &head, from_ms);
+        else if (head.of.number > a->chain.number)
+            lost = head.of.number;
+    }
+    if (lost)
+        tell_break(a, t, &head.node, lost,
+                   "was signed, and the log continues from an earlier line");
+    arena_deinit(&mem);
+}
+
+void audit_row(struct audit *a, struct turn *t, const struct row *row)
+{
+    if (row->table == TABLE_ID_AUDIT)
+        take_settings(a, t, row);
+    else
+        take_head(a, t, row);
+}
+
+/* ---- start ---- */
+
+static int by_number(const void *a, const void *b)
+{
+    const struct audit_line *x = a, *y = b;
+
+    return (x->number > y->number) - (x->number < y->number);
+}
+
+/* The log goes on behind the newest line of the registry. Only when that has none, since it was lost, are the files
+ * believed: else whoever can add a line to them would get it signed. */
+static void load_lines(struct audit *a, const struct event_start *start)
+{
+    struct audit_line *lines = mem_alloc((start->locals_n + 1) * sizeof(*lines)), last;
+    struct bytes filed = start->audit_last;
+    size_t n = 0;
+
+    for (size_t i = 0; i < start->locals_n; i++) {
+        if (bytes_equal_str(start->locals[i].name, LOCAL_FILED))
+            filed = start->locals[i].value;
+        else if (bytes_starts(start->locals[i].name, bytes_str(LOCAL_LINE)))
+            n += audit_line_read(&lines[n], start->locals[i].value);
+    }
+    qsort(lines, n, sizeof(*lines), by_number);
+    for (size_t i = 0; i < n; i++)
+        buf_append(&a->unfiled, lines[i].text.data, lines[i].text.len);
+    if (audit_line_read(&last, n ? lines[n - 1].text : filed)) {
+        a->chain = audit_line_chain(&last);
+        a->signed_to = bytes_equal_str(last.verb, AUDIT_VERB_HEAD) ? last.number : 0;
+    }
+    mem_free(lines);
+}
+
+static void load_heads(struct audit *a, const struct turn *t)
+{
+    struct audit_head_row head;
+    struct arena mem = {0};
+    struct wire_error err;
+
+    for (struct row row = {0}; state_walk(t->state, TABLE_ID_AUDIT_HEAD, &row);) {
+        if (audit_head_row_decode(&head, row.value, &mem, &err) != 0)
+            continue;
+        breaks_add(&a->breaks, head.breaks, head.breaks_n, t->wall_us);
+        if (bytes_equal(row.key, ulid_bytes(&a->self)))
+            a->signed_ms = head.at_ms;
+    }
+    arena_deinit(&mem);
+}
+
+void audit_start(struct audit *a, struct turn *t, const struct event_start *start)
+{
+    a->self = start->node;
+    audit_head_pair(&a->pair, bytes_of(start->sign_secret, sizeof(start->sign_secret)), &a->self);
+    a->settings = audit_settings_now(t->state);
+    a->settings.changed_by = (struct bytes){0};
+    a->filed_us = t->now_us - AUDIT_FILING;
+    load_heads(a, t);
+    load_lines(a, start);
+    a->resumed = a->chain.number;
+    witness_start(&a->witness, start);
+}
+
+/* ---- heads ---- */
+
+void audit_sign(struct audit *a, const struct turn *t, struct buf *out)
+{
+    if (t->wall_us / KITH_MS > a->signed_ms)
+        a->signed_ms = t->wall_us / KITH_MS;
+    audit_head_write(out, &a->self, &a->chain, a->signed_ms, &a->pair);
+}
+
+static void publish_head(struct audit *a, struct turn *t)
+{
+    struct buf note = {0}, value = {0};
+
+    audit_sign(a, t, &note);
+    write_own(a, t, AUDIT_VERB_HEAD, (struct audit_entry){.note = buf_bytes(&note)});
+    audit_head_row_encode(&value, &(struct audit_head_row){.note = buf_bytes(&note),
+                                                           .at_ms = a->signed_ms,
+                                                           .boot = t->post->boot,
+                                                           .resumed = a->resumed,
+                                                           .breaks = a->breaks.items,
+                                                           .breaks_n = a->breaks.count});
+    (void)state_put(t->state, TABLE_ID_AUDIT_HEAD, ulid_bytes(&a->self), buf_bytes(&value),
+                    /* major= */ 0, /* expires_ms= */ 0);
+    a->signed_to = a->chain.number;
+    a->sign_us = t->now_us + AUDIT_SIGNING;
+    buf_deinit(&note);
+    buf_deinit(&value);
+}
+
+/* ---- files ---- */
+
+static void ask_files(struct turn *t, const struct effect_audit *e)
+{
+    effects_add(t->out, &(struct effect){
+                            .kind = EFFECT_AUDIT, .wait = state_unstored(t->state), .audit = *e});
+}
+
+/* While the log is off, what there is of it stays. */
+static void file(struct audit *a, struct turn *t, uint64_t request, struct bytes question)
+{
+    struct buf head = {0};
+
+    audit_sign(a, t, &head);
+    ask_files(t, &(struct effect_audit){.lines = buf_bytes(&a->unfiled),
+                                        .head = buf_bytes(&head),
+                                        .kept_from = a->kept_from,
+                                        .size_bytes = a->settings.on ? a->settings.size_bytes : 0,
+                                        .age_ms = a->settings.on ? a->settings.age_ms : 0,
+                                        .request = request,
+                                        .question = question});
+    a->filings++;
+    a->filed_us = t->now_us;
+    buf_deinit(&head);
+}
+
+void audit_read(struct audit *a, struct turn *t, uint64_t request, struct bytes question)
+{
+    if (a->unfiled.len && !a->failing)
+        file(a, t, request, question);
+    else /* those that are being filed come first */
+        effects_add(t->out, &(struct effect){.kind = EFFECT_AUDIT,
+                                             .audit = {.request = request, .question = question}});
+}
+
+static void drop_rows(struct audit *a, struct turn *t, uint64_t filed)
+{
+    struct bytes rest = buf_bytes(&a->unfiled), kept = rest, text, last = {0};
+    struct buf unfiled = {0};
+    struct audit_line line;
+
+    while (audit_line_next(&rest, &text) && audit_line_read(&line, text) && line.number <= filed) {
+        put_line(t, line.number, (struct bytes){0});
+        last = text;
+        kept = rest;
+    }
+    if (!last.len)
+        return;
+    state_put_local(t->state, bytes_str(LOCAL_FILED), last);
+    buf_append(&unfiled, kept.data, kept.len);
+    buf_deinit(&a->unfiled);
+    a->unfiled = unfiled;
+}
+
+void audit_filed(struct audit *a, struct turn *t, const struct event_audited *e)
+{
+    if (!e->filing)
+        return;
+    a->filings--;
+    if (e->why.len && !a->failing)
+        effect_log(t->out, LOG_ERROR_,
+                   "cannot write the files of the audit log: " BYTES_FMT
+                   "; its lines wait in the registry, and changes are refused when %u MiB do",
+                   BYTES_ARG(e->why), AUDIT_BACKLOG >> 20);
+    else if (!e->why.len && a->failing)
+        effect_log(t->out, LOG_INFO_, "the files of the audit log are written again");
+    a->failing = e->why.len > 0;
+    buf_reset(&a->why);
+    buf_append(&a->why, e->why.data, e->why.len);
+    drop_rows(a, t, e->filed);
+    if (e->astray)
+        tell_break(a, t, &a->self, e->astray, "does not follow the last one in its files");
+    if (e->kept_from <= a->kept_from)
+        return;
+    a->kept_from = e->kept_from;
+    write_own(a, t, AUDIT_VERB_ROTATE, (struct audit_entry){.kept_from = a->kept_from});
+}
+
+/* ---- what is due ---- */
+
+static kith_time filing_due(const struct audit *a)
+{
+    kith_time look_us = kith_time_min(KITH_HOUR, (kith_time)a->settings.age_ms * KITH_MS / 8);
+
+    if (a->filings || (!a->unfiled.len && !(a->settings.on && a->chain.number)))
+        return KITH_NEVER;
+    if (!a->unfiled.len)
+        return a->filed_us + look_us; /* files grow old by themselves */
+    return a->unfiled.len >= AUDIT_BATCH_BYTES && !a->failing ? 0 : a->filed_us + AUDIT_FILING;
+}
+
+static kith_time signing_due(const struct audit *a)
+{
+    return a->signed_to < a->chain.number ? a->sign_us : KITH_NEVER;
+}
+
+kith_time audit_deadline(const struct audit *a)
+{
+    if (!a->chain.number && !a->settings.on)
+        return KITH_NEVER;
+    return kith_time_min(
+        kith_time_min(filing_due(a), signing_due(a)),
+        kith_time_min(audit_refusals_deadline(&a->refusals), outflow_deadline(&a->outflow)));
+}
+
+static void write_omitted(struct audit *a, struct turn *t)
+{
+    uint64_t count = audit_refusals_take_omitted(&a->refusals, t->now_us);
+
+    if (count && !audit_is_full(a))
+        audit_write(a, t,
+                    (struct audit_entry){.verb = bytes_str("omitted"),
+                                         .result = bytes_str("refused"),
+                                         .why = bytes_str("too many for a line each"),
+                                         .count = count});
+}
+
+void audit_write_outflow(struct audit *a, struct turn *t)
+{
+    struct audit_entry entry;
+
+    while (outflow_take(&a->outflow, &entry)) {
+        if (!audit_is_full(a))
+            audit_write(a, t, entry);
+    }
+}
+
+bool audit_settle(struct audit *a, struct turn *t)
+{
+    if (t->now_us < audit_deadline(a))
+        return false;
+    if (t->now_us >= audit_refusals_deadline(&a->refusals))
+        write_omitted(a, t);
+    if (t->now_us >= outflow_deadline(&a->outflow))
+        audit_write_outflow(a, t);
+    bool signs = t->now_us >= signing_due(a);
+
+    if (signs)
+        publish_head(a, t);
+    if (t->now_us >= filing_due(a)) {
+        file(a, t, /* request= */ 0, (struct bytes){0});
+        witness_forget(&a->witness, t, t->wall_us / KITH_MS - (int64_t)a->settings.age_ms);
+    }
+    return signs;
+}
+
+/* The files come first: new lines would have them wait for the disk, and the daemon does not. */
+void audit_stop(struct audit *a, struct turn *t)
+{
+    if (a->unfiled.len)
+        file(a, t, /* request= */ 0, (struct bytes){0});
+    write_omitted(a, t);
+    audit_write_outflow(a, t);
+    a->sign_us = 0;
+}

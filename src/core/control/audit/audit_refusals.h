@@ -1,0 +1,39 @@
+#ifndef KITH_CONTROL_AUDIT_REFUSALS_H
+#define KITH_CONTROL_AUDIT_REFUSALS_H
+/*
+ * Rate-limits the refusals in the audit log. Anyone can cause a refusal, so without a limit anyone could rotate all
+ * other lines out of the log. Refusals that get no line are counted, and one line a minute reports the count.
+ *
+ * Unknown tokens get one line a minute, which is that count while they keep arriving. The same applies to each token
+ * that is no longer valid. Other refusals have a rate limit, with half of its burst reserved for known callers.
+ */
+#include "lib/base/bytes.h"
+#include "lib/base/token_bucket.h"
+
+#define AUDIT_REFUSALS_QUIET      KITH_MIN
+#define AUDIT_REFUSALS_PER_SECOND 10u
+#define AUDIT_REFUSALS_BURST      1000u
+#define AUDIT_REFUSALS_TOKENS     16u /* that have ended, and get a line in one minute */
+
+struct audit_refusals { /* a zeroed one is valid */
+    struct token_bucket pace;
+    kith_time unknown_us; /* until when tokens that nobody knows get no line */
+    struct {
+        uint64_t hash; /* of its accessor */
+        kith_time until_us;
+    } ended[AUDIT_REFUSALS_TOKENS];
+    uint64_t omitted;
+    bool unknown;      /* some of these had such a token */
+    kith_time tell_us; /* when they are told of */
+};
+
+/* Whether this one gets a line; if not it is counted. */
+bool audit_refusals_admit(struct audit_refusals *r, kith_time now_us, bool known);
+bool audit_refusals_admit_token(struct audit_refusals *r, kith_time now_us, struct bytes accessor);
+/* So many have got none elsewhere. */
+void audit_refusals_omit(struct audit_refusals *r, kith_time now_us, uint64_t count);
+
+kith_time audit_refusals_deadline(const struct audit_refusals *r);
+uint64_t audit_refusals_take_omitted(struct audit_refusals *r, kith_time now_us);
+
+#endif

@@ -1,0 +1,93 @@
+#include "core/control/audit/outflow.h"
+
+struct outflow_sum {
+    TREE_ENTRY(outflow_sum) by_thing;
+    struct bytes cluster, place, object, rule;
+    bool held;
+    uint64_t count, bytes;
+};
+
+static int compare(const struct outflow_sum *a, const struct outflow_sum *b)
+{
+    int order = bytes_compare(a->object, b->object);
+
+    order = order ? order : bytes_compare(a->cluster, b->cluster);
+    order = order ? order : bytes_compare(a->place, b->place);
+    order = order ? order : bytes_compare(a->rule, b->rule);
+    return order ? order : (int)a->held - (int)b->held;
+}
+
+TREE_FUNCTIONS(outflow_sums, outflow_sum, by_thing, compare)
+
+void outflow_deinit(struct outflow *o)
+{
+    arena_deinit(&o->mem);
+}
+
+static struct outflow_sum *begin_sum(struct outflow *o, kith_time now_us,
+                                     const struct outflow_sum *like)
+{
+    struct outflow_sum *sum = arena_alloc(&o->mem, sizeof(*sum));
+
+    *sum = (struct outflow_sum){.cluster = arena_bytes(&o->mem, like->cluster),
+                                .place = arena_bytes(&o->mem, like->place),
+                                .object = arena_bytes(&o->mem, like->object),
+                                .rule = arena_bytes(&o->mem, like->rule),
+                                .held = like->held};
+    TREE_INSERT(outflow_sums, &o->sums, sum);
+    if (o->count++ == 0)
+        o->due_us = now_us + OUTFLOW_EVERY;
+    return sum;
+}
+
+void outflow_add(struct outflow *o, kith_time now_us, const struct outflow_item *item)
+{
+    struct outflow_sum like = {
+        .cluster = item->cluster, .place = item->place, .rule = item->rule, .held = item->held};
+    struct buf object = {0};
+
+    buf_printf(&object, "%s:", item->kind);
+    buf_append(&object, item->name.data, item->name.len);
+    like.object = buf_bytes(&object);
+    struct outflow_sum *sum = TREE_FIND(outflow_sums, &o->sums, &like);
+
+    if (!sum && o->count >= OUTFLOW_MAX) {
+        object.len -= item->name.len;
+        buf_byte(&object, '*');
+        like.object = buf_bytes(&object);
+        sum = TREE_FIND(outflow_sums, &o->sums, &like);
+    }
+    if (!sum)
+        sum = begin_sum(o, now_us, &like);
+    sum->count += item->count ? item->count : 1;
+    sum->bytes += item->bytes;
+    buf_deinit(&object);
+}
+
+kith_time outflow_deadline(const struct outflow *o)
+{
+    return o->count ? o->due_us : KITH_NEVER;
+}
+
+bool outflow_take(struct outflow *o, struct audit_entry *ret)
+{
+    struct outflow_sum *sum = TREE_FIRST(outflow_sums, &o->sums);
+
+    if (!sum) {
+        arena_deinit(&o->mem);
+        *o = (struct outflow){0};
+        return false;
+    }
+    TREE_REMOVE(outflow_sums, &o->sums, sum);
+    *ret = (struct audit_entry){.verb = bytes_str(AUDIT_VERB_CROSS),
+                                .who = sum->cluster,
+                                .from = bytes_str("bridge"),
+                                .objects = &sum->object,
+                                .objects_n = 1,
+                                .rule = sum->rule,
+                                .result = bytes_str(sum->held ? "held" : "left"),
+                                .place = sum->place,
+                                .count = sum->count,
+                                .bytes = sum->bytes};
+    return true;
+}

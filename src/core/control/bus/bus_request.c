@@ -1,0 +1,139 @@
+#include "core/control/bus/bus_request.h"
+
+#include "core/auth/bus_keys.h"
+#include "core/control/bus/bus_service.h"
+#include "core/control/catalog/service_status.h"
+#include "core/control/common/reply.h"
+#include "core/control/services/bus.h"
+#include "lib/base/url.h"
+
+static bool any_carries(const struct members *all)
+{
+    for (const struct member *m = members_first(all); m; m = members_next(all, m)) {
+        for (uint32_t k = 0; m->row && k < m->row->tags_n; k++) {
+            if (bytes_equal_str(m->row->tags[k].key, BUS_TAG))
+                return true;
+        }
+    }
+    return false;
+}
+
+static struct bytes problem(const struct context *c, const struct service *s, uint32_t servers)
+{
+    if (servers)
+        return (struct bytes){0};
+    if (s)
+        return bytes_str("no server is healthy: `kith why " BUS_SERVICE "` shows the reason");
+    if (members_feature(c->catalog.members) < FEATURE_BUS && any_carries(c->catalog.members))
+        return bytes_str(
+            "it starts once all hosts run a version that supports it: `kith -o wide members` shows the versions");
+    if (any_carries(c->catalog.members))
+        return bytes_str("it starts once the set of eligible hosts has been stable for 10 s");
+    return bytes_str("no host runs it: set `messages: on` in kithd.yaml on one host or on three");
+}
+
+static const struct bound_port *port_named(const struct instance_row *says, const char *name)
+{
+    for (uint32_t k = 0; k < says->ports_n; k++) {
+        if (bytes_equal_str(says->ports[k].name, name))
+            return &says->ports[k];
+    }
+    return NULL;
+}
+
+/* Where healthy servers listen at this port; `before` stands before each address. */
+static uint32_t list_servers(const struct context *c, const struct service *s, const char *port,
+                             const char *before, struct bytes *ret, struct arena *mem)
+{
+    struct buf text = {0};
+    struct instance *i;
+    uint32_t n = 0;
+
+    if (!s)
+        return 0;
+    INSTANCES_FOREACH (i, service_instances(s)) {
+        const struct instance_row *says = instance_says(i, mem);
+        const struct bound_port *at = port_named(says, port);
+
+        if (n == BUS_SERVERS_MAX_ITEMS || !instance_serves(&c->catalog, i) || !at)
+            continue;
+        buf_reset(&text);
+        buf_str(&text, before);
+        hostport_print(&text, says->addr, at->port);
+        ret[n++] = arena_bytes(mem, buf_bytes(&text));
+    }
+    buf_deinit(&text);
+    return n;
+}
+
+/* Whether it has a key at all. */
+static bool is_user(const struct context *c, struct bytes service)
+{
+    const struct service *s = catalog_find(&c->catalog, service);
+    const struct service_spec *spec = s ? service_spec(&c->catalog, s) : NULL;
+
+    return spec && spec->bus.uses;
+}
+
+static bool is_holder(const struct incoming *in)
+{
+    return in->rights && in->rights->token;
+}
+
+void bus_tell(const struct context *c, struct turn *t, const struct incoming *in, struct bytes user,
+              struct bytes edition)
+{
+    const struct service *s = catalog_find(&c->catalog, bytes_str(BUS_SERVICE));
+    struct bytes servers[BUS_SERVERS_MAX_ITEMS], mqtt[BUS_MQTT_MAX_ITEMS],
+        websocket[BUS_WEBSOCKET_MAX_ITEMS];
+    struct arena mem = {0};
+    struct buf out = {0}, key = {0}, password = {0}, authority = {0};
+    struct bus says = {.servers = servers,
+                       .servers_n = list_servers(c, s, "client", "tls://", servers, &mem),
+                       .mqtt = mqtt,
+                       .mqtt_n = list_servers(c, s, BUS_MQTT, "", mqtt, &mem),
+                       .websocket = websocket,
+                       .websocket_n = list_servers(c, s, BUS_WEBSOCKET, "wss://", websocket, &mem),
+                       .user = user,
+                       .holder = is_holder(in),
+                       .edition = edition};
+
+    if (user.len && !key32_is_zero(&c->bus)) {
+        bus_keys_seed(&key, &c->bus, user);
+        bus_keys_password(&password, &c->bus, user);
+        bus_keys_authority(&authority, &c->bus);
+    }
+    says.problem = problem(c, s, says.servers_n);
+    says.key = buf_bytes(&key);
+    says.password = buf_bytes(&password);
+    says.authority = buf_bytes(&authority);
+    bus_encode(&out, &says);
+    reply_send(t, in, WIRE_BUS, &out);
+    keys_wipe(key.data, key.len);
+    keys_wipe(password.data, password.len);
+    buf_deinit(&key);
+    buf_deinit(&password);
+    buf_deinit(&authority);
+    buf_deinit(&out);
+    arena_deinit(&mem);
+}
+
+void bus_answer(const struct context *c, struct turn *t, const struct incoming *in)
+{
+    struct get_bus request;
+    struct arena mem = {0};
+    struct wire_error err;
+
+    if (get_bus_decode(&request, in->payload, &mem, &err))
+        reply_bad(t, in, &err);
+    else if (!request.service.len)
+        bus_tell(c, t, in, bytes_str(is_holder(in) ? "" : BUS_OPERATOR),
+                 /* edition= */ (struct bytes){0});
+    else if (is_user(c, request.service))
+        bus_tell(c, t, in, request.service, /* edition= */ (struct bytes){0});
+    else
+        turn_fail(t, in, FAIL_CODE_NOT_FOUND,
+                  "no service " BYTES_FMT " has `messages:` in its file, so it has no key",
+                  BYTES_ARG(request.service));
+    arena_deinit(&mem);
+}

@@ -1,0 +1,11 @@
+#ifndef KITH_CONTROL_BUS_REQUEST_H
+#define KITH_CONTROL_BUS_REQUEST_H
+/* Handles get_bus: the location of the message bus, and what an operator needs to connect to it. */
+#include "core/control/common/context.h"
+
+void bus_answer(const struct context *c, struct turn *t, const struct incoming *in);
+/* Its answer, with the key of this user; of none if that is empty. */
+void bus_tell(const struct context *c, struct turn *t, const struct incoming *in, struct bytes user,
+              struct bytes edition);
+
+#endif

@@ -1,0 +1,219 @@
+#include "core/control/bus/bus_service.h"
+
+#include "core/control/bus/bus_store.h"
+#include "core/control/services/bus.h"
+#include "core/control/services/bus_series.h"
+#include "lib/base/default_ports.h"
+
+#define SIGNAL_HUP 1
+
+/* A server that found its disk full keeps no messages until it starts again. Long enough to read a full store. */
+#define UNHEALTHY_MS 120000
+
+/* One server's messages and a group's lie apart: a server of a group that brought older ones with it would show them
+ * until another one leads. */
+#define ALONE    "alone"
+#define TOGETHER "together"
+
+#define CONF(folder)                                                                               \
+    "server_name: \"kith-nats-${slot}\"\n"                                                         \
+    "host: \"${addr}\"\n"                                                                          \
+    "port: ${port.client}\n"                                                                       \
+    "http_port: ${port.http}\n"                                                                    \
+    "max_payload: 1MB\n"                                                                           \
+    "lame_duck_duration: \"30s\"\n"                                                                \
+    "lame_duck_grace_period: \"2s\"\n"                                                             \
+    "jetstream {store_dir: \"${data}/" folder                                                      \
+    "\", max_memory_store: 64MB, max_file_store: 10GB}\n"                                          \
+    "tls {cert_file: \"server.pem\", key_file: \"server.pem\", ca_file: \"authority.pem\", "       \
+    "timeout: 10}\n"                                                                               \
+    "authorization {timeout: 10}\n"                                                                \
+    "include \"accounts.conf\"\n"
+
+#define CLUSTER                                                                                    \
+    "cluster {\n"                                                                                  \
+    "  name: \"kith\"\n"                                                                           \
+    "  host: \"${addr}\"\n"                                                                        \
+    "  port: ${port.route}\n"                                                                      \
+    "  tls {cert_file: \"server.pem\", key_file: \"server.pem\", ca_file: \"authority.pem\", "     \
+    "verify: true, timeout: 10}\n"                                                                 \
+    "  routes: [\"nats-route://${slot.0.route}\", \"nats-route://${slot.1.route}\", "              \
+    "\"nats-route://${slot.2.route}\"]\n"                                                          \
+    "}\n"
+
+/* What is closed until a host asks for it. */
+#define DOOR(name)                                                                                 \
+    name                                                                                           \
+        " {\n"                                                                                     \
+        "  host: \"${addr}\"\n"                                                                    \
+        "  port: ${port." name "}\n"                                                               \
+        "  tls {cert_file: \"server.pem\", key_file: \"server.pem\", ca_file: \"authority.pem\", " \
+        "timeout: 10}\n"                                                                           \
+        "}\n"
+
+#define TEXT(s)                                                                                    \
+    {                                                                                              \
+        (const uint8_t *)(s), sizeof(s) - 1                                                        \
+    }
+
+static const struct bytes argv[] = {
+    TEXT("kith-bus"), TEXT("messages"),    TEXT("watch"), TEXT("${addr}:${port.http}"),
+    TEXT("--"),       TEXT("nats-server"), TEXT("-c"),    TEXT("nats.conf")};
+#define STORE(verb, folder)                                                                        \
+    {                                                                                              \
+        TEXT("sh"), TEXT(BUS_STORE_FILE), TEXT(verb), TEXT("${data}/" folder)                      \
+    }
+#define STORE_WORDS 4
+static const struct bytes prepare_alone[] = STORE("prepare", ALONE),
+                          prepare_together[] = STORE("prepare", TOGETHER),
+                          keep_alone[] = STORE("keep", ALONE),
+                          keep_together[] = STORE("keep", TOGETHER);
+#define KEEP(words)                                                                                \
+    {                                                                                              \
+        .kind = CHECK_KIND_EXEC, .argv = (words), .argv_n = STORE_WORDS, .every_ms = 2000,         \
+        .timeout_ms = 20000, .fail = 2, .pass = 1                                                  \
+    }
+static const struct check_spec keeps_alone = KEEP(keep_alone), keeps_together = KEEP(keep_together);
+#define PORTS                                                                                      \
+    {.name = TEXT("client"), .port = PORT_BUS}, {.name = TEXT("route")},                           \
+    {                                                                                              \
+        .name = TEXT("http")                                                                       \
+    }
+static const struct port_spec ports[] = {PORTS,
+                                         {.name = TEXT(BUS_MQTT), .port = PORT_BUS_MQTT},
+                                         {.name = TEXT(BUS_WEBSOCKET), .port = PORT_BUS_WEBSOCKET}};
+static const struct port_spec ports_websocket[] = {
+    PORTS, {.name = TEXT(BUS_WEBSOCKET), .port = PORT_BUS_WEBSOCKET}};
+#define PORTS_CLOSED 3u
+static const struct pair require[] = {{.key = TEXT(BUS_TAG), .value = TEXT("on")}};
+static const struct bytes meter_sees[] = {TEXT("DEAD")};
+static const uint32_t backoff_ms[] = {1000, 2000, 5000};
+
+/* The files by which users are known are read again while it runs. */
+#define REST                                                                                       \
+    {.path = TEXT("accounts.conf"),                                                                \
+     .text = TEXT("${messages.accounts}"),                                                         \
+     .mode = 0600,                                                                                 \
+     .signal = SIGNAL_HUP},                                                                        \
+        {.path = TEXT("server.pem"), .text = TEXT("${messages.certificate}"), .mode = 0600},       \
+        {.path = TEXT(BUS_METER_KEY), .text = TEXT("${messages.key}"), .mode = 0600},              \
+        {.path = TEXT(BUS_STORE_FILE), .text = TEXT(BUS_STORE_SCRIPT)},                            \
+    {                                                                                              \
+        .path = TEXT("authority.pem"), .text = TEXT("${messages.authority}")                       \
+    }
+
+#define MONITOR_PATH "/${messages.password}"
+#define HEALTH_PAGE  "/healthz?js-enabled-only=true"
+#define MONITOR      "include \"" BUS_MONITOR_FILE "\"\n"
+
+/* The last one is left out with BUS_OPEN_MONITOR. */
+#define FILES_N 7
+#define FILES(conf)                                                                                \
+    {                                                                                              \
+        {.path = TEXT("nats.conf"), .text = TEXT(conf)}, REST,                                     \
+        {                                                                                          \
+            .path = TEXT(BUS_MONITOR_FILE),                                                        \
+            .text = TEXT("http_base_path: \"" MONITOR_PATH "\"\n"), .mode = 0600                   \
+        }                                                                                          \
+    }
+#define BY_DOORS(conf)                                                                             \
+    FILES(conf), FILES(conf DOOR(BUS_MQTT)), FILES(conf DOOR(BUS_WEBSOCKET)),                      \
+        FILES(conf DOOR(BUS_MQTT) DOOR(BUS_WEBSOCKET))
+#define VARIANTS(conf)                                                                             \
+    {                                                                                              \
+        BY_DOORS(MONITOR conf), BY_DOORS(conf)                                                     \
+    }
+static const struct file_spec alone[][FILES_N] = VARIANTS(CONF(ALONE)),
+                              together[][FILES_N] = VARIANTS(CONF(TOGETHER) CLUSTER);
+
+#define COUNT(items) (sizeof(items) / sizeof(*(items)))
+
+unsigned bus_listener_named(struct bytes name)
+{
+    return bytes_equal_str(name, BUS_MQTT)        ? BUS_LISTENER_MQTT
+           : bytes_equal_str(name, BUS_WEBSOCKET) ? BUS_LISTENER_WEBSOCKET
+                                                  : 0;
+}
+
+unsigned bus_listeners_read(struct bytes tag)
+{
+    unsigned ret = 0;
+    size_t from = 0;
+
+    for (size_t k = 0; k <= tag.len; k++) {
+        if (k < tag.len && tag.data[k] != ',')
+            continue;
+        ret |= bus_listener_named(bytes_of(tag.data + from, k - from));
+        from = k + 1;
+    }
+    return ret;
+}
+
+static void open_ports(struct service_spec *ret, unsigned doors)
+{
+    ret->ports = doors == BUS_LISTENER_WEBSOCKET ? ports_websocket : ports;
+    ret->ports_n = PORTS_CLOSED + (doors & BUS_LISTENER_MQTT ? 1 : 0) +
+                   (doors & BUS_LISTENER_WEBSOCKET ? 1 : 0);
+}
+
+void bus_service_fill(struct service_spec *ret, uint32_t servers, unsigned doors)
+{
+    bool open = doors & BUS_OPEN_MONITOR;
+
+    *ret = (struct service_spec){
+        .name = bytes_str(BUS_SERVICE),
+        .count = servers,
+        .argv = argv,
+        .argv_n = COUNT(argv),
+        .check = {.kind = CHECK_KIND_HTTP,
+                  .path = bytes_str(open ? HEALTH_PAGE : MONITOR_PATH HEALTH_PAGE),
+                  .port = bytes_str("http"),
+                  .every_ms = 1000,
+                  .timeout_ms = 500,
+                  .fail = 10,
+                  .pass = 1},
+        .restart = {.backoff_ms = backoff_ms,
+                    .backoff_ms_n = COUNT(backoff_ms),
+                    .per_ms = 600000,
+                    .unhealthy_ms = UNHEALTHY_MS},
+        .stop = {.grace_ms = 60000},
+        .before_start = {.argv = servers > 1 ? prepare_together : prepare_alone,
+                         .argv_n = STORE_WORDS},
+        .liveness = servers > 1 ? &keeps_together : NULL,
+        .data = DATA_KIND_STATE,
+        .files = servers > 1 ? together[doors] : alone[doors],
+        .files_n = open ? FILES_N - 1 : FILES_N,
+        .bus = {.uses = true, .streams = meter_sees, .streams_n = COUNT(meter_sees)},
+        .require = require,
+        .require_n = COUNT(require),
+        .apart = true,
+    };
+    open_ports(ret, doors & BUS_LISTENERS);
+}
+
+const struct check_spec *bus_service_keep_grown(void)
+{
+    return &keeps_alone;
+}
+
+/* It is root only until it has connected to the daemon's socket. Two at a time would deliver twice. */
+void bus_service_fill_bridge(struct service_spec *ret)
+{
+    static const struct bytes words[] = {TEXT("kith-bus"), TEXT("messages"), TEXT("bridge")};
+    static const struct bytes wants[] = {TEXT(BUS_SERVICE)};
+
+    *ret = (struct service_spec){
+        .name = bytes_str(BUS_BRIDGE),
+        .count = 1,
+        .argv = words,
+        .argv_n = COUNT(words),
+        .user = bytes_str("root"),
+        .partition = PARTITION_QUORUM,
+        .wants = wants,
+        .wants_n = COUNT(wants),
+        .require = require,
+        .require_n = COUNT(require),
+        .restart = {.backoff_ms = backoff_ms, .backoff_ms_n = COUNT(backoff_ms), .per_ms = 600000},
+        .stop = {.grace_ms = 2000},
+    };
+}

@@ -1,0 +1,109 @@
+#include "core/control/bus/bus_start.h"
+
+#include "core/control/bus/bus_service.h"
+#include "core/control/catalog/spec_diff.h"
+#include "core/control/catalog/tags.h"
+#include "core/control/commands/command.h"
+#include "core/control/control_internal.h"
+#include "core/control/services/bus.h"
+
+#define AUTHOR       "messages"
+#define BRIDGE_AGAIN (3 * KITH_SEC)
+
+static bool carries(const struct member *host)
+{
+    return host && bytes_equal_str(tags_value(host, bytes_str(BUS_TAG)), "on");
+}
+
+/* How many hosts may carry it, if this one is the first of them; else, and as long as some do not know it, 0. */
+static uint32_t count_hosts(const struct context *c)
+{
+    const struct members *all = c->catalog.members;
+    uint32_t n = 0;
+
+    if (!carries(members_get(all, &c->self)) || members_feature(all) < FEATURE_BUS)
+        return 0;
+    for (const struct member *m = members_first(all); m; m = members_next(all, m)) {
+        if (m->state != MEMBER_STATE_ALIVE || !carries(m))
+            continue;
+        if (!n++ && !ulid_equal(&m->id, &c->self))
+            return 0;
+    }
+    return n;
+}
+
+/* What any of them asks for, also while it is down: nothing is to close with it. */
+static unsigned find_doors(const struct context *c)
+{
+    const struct members *all = c->catalog.members;
+    unsigned ret = members_feature(all) < BUS_MONITOR_LEVEL ? BUS_OPEN_MONITOR : 0;
+
+    for (const struct member *m = members_first(all); m; m = members_next(all, m)) {
+        if (m->state != MEMBER_STATE_LEFT && m->row && carries(m))
+            ret |= bus_listeners_read(tags_value(m, bytes_str(BUS_LISTENERS_TAG)));
+    }
+    return ret;
+}
+
+/* The servers run as Kith has them run, but with other ways in. */
+static bool has_other_doors(const struct service_spec *is, unsigned doors)
+{
+    for (unsigned other = 0; is && other <= BUS_VARIANTS; other++) {
+        struct service_spec spec;
+
+        bus_service_fill(&spec, is->count, other);
+        if (other != doors && spec_same_process(is, &spec))
+            return true;
+    }
+    return false;
+}
+
+static void apply(struct control *c, struct turn *t, const struct service_spec *spec)
+{
+    struct buf payload = {0};
+    struct incoming in = {.who = {.kind = PRINCIPAL_KIND_NODE, .name = bytes_str(AUTHOR)}};
+
+    apply_encode(&payload, &(struct apply){.specs = spec, .specs_n = 1});
+    in.payload = buf_bytes(&payload);
+    command_apply(c, t, &in);
+    buf_deinit(&payload);
+}
+
+static void start_bridge(struct bus_start *b, struct control *c, struct turn *t)
+{
+    struct service_spec spec;
+
+    if (t->now_us < b->bridge_us || !replication_lack_service(&c->bridges.parcels, &c->context, t))
+        return;
+    b->bridge_us = t->now_us + BRIDGE_AGAIN;
+    bus_service_fill_bridge(&spec);
+    apply(c, t, &spec);
+}
+
+void bus_start_look(struct bus_start *b, struct control *c, struct turn *t)
+{
+    const struct context *x = &c->context;
+    uint32_t hosts = x->leaving || x->halting ? 0 : count_hosts(x);
+
+    unsigned doors = hosts ? find_doors(x) : 0;
+
+    if (c->bridges.links && !x->leaving && !x->halting)
+        start_bridge(b, c, t);
+    if (hosts != b->hosts || doors != b->doors) {
+        b->hosts = hosts;
+        b->doors = doors;
+        b->since_us = t->now_us;
+    }
+    if (!hosts || t->now_us - b->since_us < BUS_SETTLE)
+        return;
+    const struct service *s = catalog_find(&x->catalog, bytes_str(BUS_SERVICE));
+    const struct service_spec *is = s ? service_spec(&x->catalog, s) : NULL;
+
+    if (s && !has_other_doors(is, doors))
+        return;
+    b->since_us = t->now_us; /* whatever comes of it */
+    struct service_spec spec;
+
+    bus_service_fill(&spec, is ? is->count : hosts >= BUS_SERVERS ? BUS_SERVERS : 1, doors);
+    apply(c, t, &spec);
+}

@@ -1,0 +1,28 @@
+#ifndef KITH_CONTROL_BUS_START_H
+#define KITH_CONTROL_BUS_START_H
+/*
+ * Starts the message bus on the hosts with `messages: on`. Once their number has been stable for a while, the first of
+ * them by id applies the service (bus_service.h), with three servers if there are three hosts, otherwise with one. An
+ * existing service of this name is left unchanged, except for the listeners that hosts request: these are opened and
+ * closed as long as no user has changed the servers' configuration.
+ *
+ * The service BUS_BRIDGE is applied once streams or queues must cross a bridge (federation/replication.h). It removes
+ * itself when none are left.
+ */
+#include "core/state/turn.h"
+
+#define BUS_SETTLE (10 * KITH_SEC)
+
+struct control;
+
+struct bus_start { /* a zeroed one is valid */
+    uint32_t hosts;
+    unsigned doors;
+    kith_time since_us;
+    kith_time bridge_us; /* BUS_BRIDGE is not applied again before */
+};
+
+/* Once a second. */
+void bus_start_look(struct bus_start *b, struct control *c, struct turn *t);
+
+#endif

@@ -1,0 +1,148 @@
+#include "core/control/catalog/backup_rows.h"
+
+#include "core/control/catalog/restore_drill.h"
+#include "core/state/hash.h"
+
+#include <string.h>
+
+#define RETRY_FIRST_MS  INT64_C(60000) /* doubles with each failure, */
+#define RETRY_DOUBLINGS 6u             /* up to about an hour */
+#define SKEW_MS         60000
+
+bool backup_has_directory(const struct service_spec *spec)
+{
+    const struct container_spec *container = &spec->container;
+    bool mounted = false;
+
+    if (!container->image.len)
+        return spec->data == DATA_KIND_STATE || spec_uses(spec, "data");
+    for (uint32_t k = 0; k < container->volumes_n; k++)
+        mounted = mounted || !container->volumes[k].host.len;
+    for (uint32_t k = 0; k < container->mounts_n; k++)
+        mounted = mounted || container->mounts[k].kind == MOUNT_KIND_SLOT;
+    return mounted && spec->data == DATA_KIND_STATE;
+}
+
+uint32_t backup_volume_names(const struct service_spec *spec, struct bytes ret[BACKUP_PARTS_MAX])
+{
+    uint32_t n = 0;
+
+    VOLUME_MOUNTS_FOREACH (m, spec) {
+        uint32_t k = 0;
+
+        while (k < n && !bytes_equal(ret[k], m->volume))
+            k++;
+        if (k == n && n < BACKUP_PARTS_MAX && !m->read_only)
+            ret[n++] = m->volume;
+    }
+    return n;
+}
+
+/* Without the stack's prefix, so that a backup also fits the same service of another stack. */
+struct bytes backup_volume_part(const struct service_spec *spec, struct bytes volume,
+                                struct arena *mem)
+{
+    struct bytes stack = spec->stack.name;
+    bool own = stack.len && volume.len > stack.len + 1 && bytes_starts(volume, stack) &&
+               volume.data[stack.len] == '_';
+    size_t skip = own ? stack.len + 1 : 0;
+    struct bytes scratch =
+        restore_drill_origin(spec).len ? restore_drill_prefix(spec, mem) : (struct bytes){0};
+
+    if (scratch.len && volume.len > scratch.len && bytes_starts(volume, scratch))
+        return bytes_of(volume.data + scratch.len, volume.len - scratch.len);
+    return bytes_str(arena_printf(mem, "%s-" BYTES_FMT, stack.len && !own ? "external" : "volume",
+                                  BYTES_ARG(bytes_of(volume.data + skip, volume.len - skip))));
+}
+
+struct backup_key backup_key(char kind, const struct ulid *service, const struct slot *slot)
+{
+    struct backup_key key = {.b = {(uint8_t)kind}, .len = 1 + sizeof(service->b) + slot->len};
+
+    memcpy(key.b + 1, service->b, sizeof(service->b));
+    memcpy(key.b + 1 + sizeof(service->b), slot->b, slot->len);
+    return key;
+}
+
+static bool read_row(void *ret, const struct wire_struct *type, const struct state *state,
+                     struct backup_key key, struct arena *mem)
+{
+    struct wire_error err;
+    struct row row;
+
+    return state_look(state, TABLE_ID_BACKUP, bytes_of(key.b, key.len), &row) &&
+           wire_decode(ret, type, arena_bytes(mem, row.value), mem, &err) == 0;
+}
+
+struct backup_status_row backup_status_of(const struct state *state, const struct ulid *service,
+                                          const struct slot *slot, struct arena *mem)
+{
+    struct backup_status_row row;
+
+    if (read_row(&row, &backup_status_row_struct, state, backup_key(BACKUP_STATUS, service, slot),
+                 mem))
+        return row;
+    return (struct backup_status_row){0};
+}
+
+bool backup_request_of(struct backup_request_row *ret, const struct turn *t,
+                       const struct ulid *service, const struct slot *slot,
+                       const struct backup_status_row *status, struct arena *mem)
+{
+    return read_row(ret, &backup_request_row_struct, t->state,
+                    backup_key(BACKUP_REQUEST, service, slot), mem) &&
+           !ulid_equal(&ret->id, &status->request) && t->wall_us / KITH_MS < ret->until_ms;
+}
+
+struct backup_source backup_source_of(const struct backup_spec *backup, struct bytes service,
+                                      struct arena *mem)
+{
+    return (struct backup_source){.repository = backup_target_repository(backup->to, service, mem),
+                                  .password = backup->password,
+                                  .credentials = backup->credentials};
+}
+
+static int64_t retry_ms(const struct backup_spec *backup, uint32_t failures)
+{
+    int64_t wait_ms = RETRY_FIRST_MS
+                      << (failures > RETRY_DOUBLINGS ? RETRY_DOUBLINGS : failures - 1);
+
+    return wait_ms < backup->every_ms ? wait_ms : backup->every_ms;
+}
+
+bool backup_is_elsewhere(const struct service *s, const struct backup_spec *backup,
+                         const struct backup_status_row *status)
+{
+    struct arena mem = {0};
+    uint64_t hash = hash64(backup_target_repository(backup->to, s->row.name, &mem));
+
+    arena_deinit(&mem);
+    return status->repository != hash;
+}
+
+int64_t backup_next_ms(const struct service *s, const struct backup_spec *backup,
+                       const struct backup_status_row *status, int64_t now_ms)
+{
+    int64_t last_ms = status->failures ? status->failed_ms : status->saved_ms;
+
+    if (last_ms > now_ms + SKEW_MS) /* a clock was wrong */
+        return now_ms;
+    if (status->failures)
+        return ulid_equal(&status->failed_version, &s->row.spec)
+                   ? last_ms + retry_ms(backup, status->failures)
+                   : now_ms;
+    return backup_is_elsewhere(s, backup, status) ? now_ms : last_ms + backup->every_ms;
+}
+
+uint64_t backup_age_ms(const struct service *s, const struct backup_status_row *status,
+                       int64_t now_ms)
+{
+    int64_t since_ms = status->saved_ms > 0 ? status->saved_ms : (int64_t)ulid_ms(&s->row.spec);
+
+    return now_ms > since_ms ? (uint64_t)(now_ms - since_ms) : 1;
+}
+
+bool backup_is_overdue(const struct backup_spec *backup, uint64_t age_ms)
+{
+    return age_ms > 2 * (uint64_t)backup->every_ms + BACKUP_GRACE_MS;
+}

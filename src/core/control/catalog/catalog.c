@@ -1,0 +1,572 @@
+#include "core/control/catalog/catalog.h"
+
+#include "core/control/catalog/mentions.h"
+#include "core/control/catalog/names.h"
+#include "core/control/catalog/realm_rows.h"
+#include "core/control/catalog/specs.h"
+#include "core/control/catalog/versions.h"
+#include "core/state/content.h"
+#include "core/state/state.h"
+#include "core/wire/gen/service.h"
+#include "lib/base/mem.h"
+
+#include <assert.h>
+#include <string.h>
+
+/* ---- the rows of one service ---- */
+
+/* The rows that a service is made of, as far as they are here and can be read. One that another cluster runs in this
+ * one's place (realm_rows.h) is stopped here. */
+struct service_rows {
+    struct row service, spec, count;
+    struct service_row says;
+    struct count_row counts;
+    const struct service_spec *spec_says; /* in the caller's mem */
+    struct ulid runs;
+    bool has_service, unread, has_count, decided;
+};
+
+static void service_rows_read(const struct state *state, const struct ulid *id, struct arena *mem,
+                              struct service_rows *ret)
+{
+    struct wire_error err;
+
+    *ret = (struct service_rows){0};
+    bool there = state_look(state, TABLE_ID_SERVICE, ulid_bytes(id), &ret->service);
+
+    ret->has_service = there && !service_row_decode(&ret->says, ret->service.value, mem, &err);
+    ret->unread = there && !ret->has_service;
+    ret->has_count = state_look(state, TABLE_ID_COUNT, ulid_bytes(id), &ret->count) &&
+                     !count_row_decode(&ret->counts, ret->count.value, mem, &err);
+    if (!ret->has_service) {
+        ret->says = (struct service_row){0};
+        return;
+    }
+    struct version_row verdict;
+    struct realm realm;
+
+    if (ret->says.desired == DESIRED_RUNNING && realm_rows_rest(state, ret->says.name, &realm, mem))
+        ret->says.desired = DESIRED_STOPPED;
+    ret->runs = version_in_effect(state, id, &ret->says.spec);
+    ret->decided = version_verdict(state, id, &ret->runs, &verdict, mem);
+    struct ulid key[2] = {*id, ret->runs};
+
+    if (state_look(state, TABLE_ID_SPEC, bytes_of(key, sizeof(key)), &ret->spec))
+        ret->spec_says = specs_decode(content_of(&ret->spec), mem);
+}
+
+/* ---- counts of services ---- */
+
+/* Maintains a service's instance counts (catalog.h), and marks the slots that are due because an instance changed. */
+
+/* Another one of its slot runs, by its row. */
+static bool has_double(const struct instance *i)
+{
+    const struct sorted_list *all = &i->service->instances;
+    struct slot slot = instance_slot(i);
+    struct sorted_list_place at = instances_of_slot(all, &slot);
+    const struct instance *other;
+
+    while ((other = sorted_list_at(all, at)) != NULL && instance_is_of(other, &slot)) {
+        if (other != i && other->state == INSTANCE_STATE_RUNNING)
+            return true;
+        at = sorted_list_next(all, at);
+    }
+    return false;
+}
+
+/* It is among its service's now, or is about to go. */
+static void service_count(const struct instance *i, bool there)
+{
+    struct service *s = i->service;
+    struct slot slot = instance_slot(i);
+    uint32_t proven = (i->state == INSTANCE_STATE_RUNNING && !i->young) || i->succeeded;
+    uint32_t spare = i->state == INSTANCE_STATE_RUNNING && has_double(i);
+
+    s->proven = there ? s->proven + proven : s->proven - proven;
+    s->spare = there ? s->spare + spare : s->spare - spare;
+    slots_due_row(s->due, &slot);
+}
+
+/* ---- the catalog ---- */
+
+void catalog_init(struct catalog *c, const struct members *members, const struct lost *lost,
+                  struct lookup_changes *lookups)
+{
+    *c = (struct catalog){.members = members,
+                          .lost = lost,
+                          .graph = graph_new(),
+                          .specs = specs_new(),
+                          .lookups = lookups};
+}
+
+void catalog_rest(struct catalog *c)
+{
+    specs_rest(c->specs);
+}
+
+const struct service_spec *service_spec(const struct catalog *c, const struct service *s)
+{
+    return s->contents[1] ? specs_get(c->specs, s->contents[1]) : NULL;
+}
+
+/* ---- services that changed ---- */
+
+static int compare_ids(const void *element, const void *key)
+{
+    const struct service *s = element;
+
+    return ulid_compare(&s->id, key);
+}
+
+static const struct sorted_list_rule by_id = {.compare = compare_ids};
+
+void catalog_touch(struct catalog *c, struct service *s)
+{
+    if (s->touched)
+        return;
+    s->touched = true;
+    sorted_list_put(&c->touched, &by_id, sorted_list_from(&c->touched, &by_id, &s->id), s);
+}
+
+/* All of its slots are due, too. */
+static void touch_all(struct catalog *c, struct service *s)
+{
+    slots_due_all(s->due, /* at_once= */ true);
+    catalog_touch(c, s);
+}
+
+static void untouch(struct catalog *c, struct service *s)
+{
+    s->touched = false;
+    sorted_list_take(&c->touched, &by_id, sorted_list_from(&c->touched, &by_id, &s->id));
+}
+
+struct service *catalog_take_touched(struct catalog *c, const struct ulid *after)
+{
+    struct sorted_list_place place = sorted_list_from(&c->touched, &by_id, after);
+    struct service *s = sorted_list_at(&c->touched, place);
+
+    if (s && ulid_equal(&s->id, after))
+        s = sorted_list_at(&c->touched, sorted_list_next(&c->touched, place));
+    if (s)
+        untouch(c, s);
+    return s;
+}
+
+/* ---- life ---- */
+
+/* This host has the slot, or is to have it. */
+static bool is_here(const struct catalog *c, const struct placement *p)
+{
+    return ulid_equal(&p->row.node, &c->self) || ulid_equal(&p->row.to, &c->self);
+}
+
+/* Whatever else there is of the slot. */
+static bool is_slot_here(const struct catalog *c, const struct instance *i)
+{
+    struct placement key = {.service = i->service->id, .slot = instance_slot(i)};
+
+    return ulid_equal(instance_node(i), &c->self) ||
+           TREE_FIND(here_tree, (struct here_tree *)(uintptr_t)&c->here, &key);
+}
+
+/* Out of the catalog, and freed. */
+static void placement_drop(struct catalog *c, struct service *s, struct placement *p)
+{
+    TREE_REMOVE(placement_tree, &s->placements, p);
+    if (is_here(c, p))
+        TREE_REMOVE(here_tree, &c->here, p);
+    placement_free(p);
+}
+
+static void leave_all(struct catalog *c, const struct instance *i)
+{
+    struct sorted_list_place place;
+    const struct instance *found =
+        instances_find(&c->instances, instance_node(i), instance_id(i), &place);
+
+    assert(found == i);
+    (void)found;
+    sorted_list_take(&c->instances, &instances_by_hash, place);
+}
+
+static void service_free(struct catalog *c, struct service *s)
+{
+    struct placement *p, *p_next;
+    struct instance *i;
+
+    TREE_FOREACH_SAFE(p, placement_tree, &s->placements, p_next)
+    placement_drop(c, s, p);
+    INSTANCES_FOREACH (i, &s->instances) {
+        leave_all(c, i);
+        instance_free(i);
+    }
+    sorted_list_deinit(&s->instances);
+    sorted_list_take(&c->services, &by_id, sorted_list_from(&c->services, &by_id, &s->id));
+    ulid_index_remove(&c->by_id, &s->id);
+    c->known -= s->known;
+    c->scaled -= s->scaled;
+    c->backed_up -= s->backed_up;
+    c->copied -= s->copied;
+    if (s->touched)
+        untouch(c, s);
+    mentions_clear(c, s);
+    specs_forget(c->specs, s->contents[1]);
+    content_release(s->contents[0]);
+    content_release(s->contents[1]);
+    slots_due_free(s->due);
+    mem_free(s->mentions);
+    mem_free(s);
+}
+
+void catalog_deinit(struct catalog *c)
+{
+    struct service *s;
+
+    while ((s = sorted_list_at(&c->services, (struct sorted_list_place){0})) != NULL)
+        service_free(c, s);
+    ingress_claims_free(c->ingress);
+    sorted_list_deinit(&c->services);
+    ulid_index_deinit(&c->by_id);
+    names_deinit(&c->names);
+    names_deinit(&c->renamed);
+    sorted_list_deinit(&c->touched);
+    sorted_list_deinit(&c->instances);
+    leases_deinit(&c->leases);
+    arena_deinit(&c->bus_users.mem);
+    arena_deinit(&c->scratch);
+    specs_free(c->specs);
+    graph_free(c->graph);
+}
+
+struct service *catalog_get(const struct catalog *c, const struct ulid *id)
+{
+    return (struct service *)(uintptr_t)ulid_index_find(&c->by_id, id);
+}
+
+struct placement *catalog_placement(const struct service *s, const struct slot *slot)
+{
+    struct placement key = {.slot = *slot};
+
+    return TREE_FIND(placement_tree, (struct placement_tree *)(uintptr_t)&s->placements, &key);
+}
+
+struct instance *catalog_instance(const struct catalog *c, const struct ulid *node,
+                                  const struct ulid *id)
+{
+    struct sorted_list_place place;
+
+    return instances_find(&c->instances, node, id, &place);
+}
+
+struct instance *catalog_instance_of(const struct catalog *c, const struct row *row)
+{
+    struct ulid node, id;
+
+    return instance_key(row->key, &node, &id) ? catalog_instance(c, &node, &id) : NULL;
+}
+
+struct instance *catalog_placed(const struct catalog *c, const struct placement *p)
+{
+    return catalog_instance(c, &p->row.node, &p->row.instance);
+}
+
+/* Rows of other services may speak of one before its own row is here. */
+static struct service *need_service(struct catalog *c, const struct ulid *id)
+{
+    struct service *s = catalog_get(c, id);
+
+    if (s)
+        return s;
+    s = mem_alloc(sizeof(*s));
+    s->id = *id;
+    sorted_list_put(&c->services, &by_id, sorted_list_from(&c->services, &by_id, id), s);
+    ulid_index_add(&c->by_id, &s->id);
+    return s;
+}
+
+static void drop_if_empty(struct catalog *c, struct service *s)
+{
+    if (!s->known && TREE_EMPTY(&s->placements) && s->instances.count == 0)
+        service_free(c, s);
+}
+
+/* What applications are told about it may be another. */
+static void stir(const struct catalog *c, struct service *s)
+{
+    uint64_t round = c->lookups ? c->lookups->round + 1 : 0;
+
+    if (!s->known || (s->stirred && s->stirred == round))
+        return;
+    struct bytes former = {0};
+
+    lookup_changes_service(c->lookups, s->row.name);
+    while (names_next_former(c, &s->id, &former))
+        lookup_changes_service(c->lookups, former);
+    s->stirred = round;
+}
+
+/* The name means another service now, or none. */
+static void name_moved(struct catalog *c, struct bytes name)
+{
+    for (const struct mention *m = mentions_first(c, name); m; m = mentions_next(m)) {
+        mentions_edges(c, m->service);
+        ingress_claims_touch(c, m->service);
+        touch_all(c, m->service);
+    }
+}
+
+static void take_name(struct catalog *c, const struct row *row)
+{
+    c->given++;
+    names_take(c, row);
+    lookup_changes_service(c->lookups, row->key);
+    name_moved(c, row->key);
+}
+
+static void hold_content(struct content **place, struct content *c)
+{
+    struct content *former = *place;
+
+    *place = c ? content_reference(c) : NULL;
+    content_release(former);
+}
+
+/* What is held of the service itself. */
+static void take_rows(struct catalog *c, struct service *s, const struct service_rows *rows)
+{
+    const struct service_spec *spec = rows->spec_says;
+
+    s->counted = rows->has_count;
+    s->count = (struct service_count){rows->counts.count, rows->counts.every_host};
+    c->known += (uint32_t)rows->has_service - (uint32_t)s->known;
+    s->known = rows->has_service;
+    s->unread = rows->unread;
+    s->row = rows->says;
+    s->row.spec = rows->runs;
+    s->decided = rows->decided;
+    s->job = spec && spec->job.kind != JOB_KIND_NONE;
+    c->scaled += (uint32_t)(spec && spec->scale.max) - (uint32_t)s->scaled;
+    s->scaled = spec && spec->scale.max;
+    c->backed_up += (uint32_t)(spec && spec->backup) - (uint32_t)s->backed_up;
+    s->backed_up = spec && spec->backup;
+    c->copied += (uint32_t)(spec && spec->copies) - (uint32_t)s->copied;
+    s->copied = spec && spec->copies;
+    if (spec && spec->network.mode == NETWORK_MODE_PRIVATE)
+        s->networked = c->networked = true;
+    s->stirred = 0; /* it may have another name now */
+    s->stated =
+        spec ? (struct service_count){spec->count, spec->every_host} : (struct service_count){0};
+    specs_forget(c->specs, s->contents[1]);
+    hold_content(&s->contents[0], s->known ? content_of(&rows->service) : NULL);
+    hold_content(&s->contents[1], spec ? content_of(&rows->spec) : NULL);
+    if (s->known)
+        mentions_set(s, spec);
+    ingress_claims_set(c, s, s->row.desired == DESIRED_REMOVED ? NULL : spec);
+}
+
+/* Reads everything that is held of the service itself again. */
+static void reload(struct catalog *c, const struct state *state, const struct ulid *id)
+{
+    struct service *s = need_service(c, id);
+    struct service_rows rows;
+
+    c->given++;
+    stir(c, s);
+    mentions_clear(c, s);
+    arena_reset(&c->scratch);
+    service_rows_read(state, id, &c->scratch, &rows);
+    take_rows(c, s, &rows);
+    mentions_put(c, s);
+    mentions_edges(c, s);
+    touch_all(c, s);
+    stir(c, s);
+    drop_if_empty(c, s);
+}
+
+static void take_placement(struct catalog *c, const struct row *row)
+{
+    struct placement *p = NULL, *old;
+    struct ulid id;
+    struct slot slot;
+
+    if (!placement_key(row->key, &id, &slot))
+        return;
+    struct service *s = need_service(c, &id);
+
+    old = catalog_placement(s, &slot);
+    if (old && old->hash == row->hash)
+        return;
+    if (!(row->flags & ROW_TOMBSTONE))
+        p = placement_new(row);
+    c->is_here = (old && is_here(c, old)) || (p && is_here(c, p));
+    c->given += !old || !p || !ulid_equal(&old->row.node, &p->row.node);
+    if (old)
+        placement_drop(c, s, old);
+    if (p) {
+        TREE_INSERT(placement_tree, &s->placements, p);
+        if (is_here(c, p))
+            TREE_INSERT(here_tree, &c->here, p);
+    }
+    slots_due_placed(s->due, &slot);
+    catalog_touch(c, s);
+    stir(c, s);
+    drop_if_empty(c, s);
+}
+
+static void let_go(struct catalog *c, struct instance *i, kith_time now_us)
+{
+    struct sorted_list *all = &i->service->instances;
+
+    if (i->state == INSTANCE_STATE_RUNNING)
+        i->service->healthy_changed_us = now_us;
+    service_count(i, /* there= */ false);
+    leave_all(c, i);
+    sorted_list_take(all, &instances_by_slot, instances_place(all, i));
+    instance_free(i);
+}
+
+static void hold(struct catalog *c, struct instance *i, kith_time healthy_changed_us)
+{
+    struct sorted_list *all = &i->service->instances;
+    struct sorted_list_place place;
+
+    (void)instances_find(&c->instances, instance_node(i), instance_id(i), &place);
+    sorted_list_put(&c->instances, &instances_by_hash, place, i);
+    sorted_list_put(all, &instances_by_slot, instances_place(all, i), i);
+    service_count(i, /* there= */ true);
+    i->service->healthy_changed_us = healthy_changed_us;
+    c->taken = i;
+}
+
+static void take_instance(struct catalog *c, const struct row *row, kith_time now_us)
+{
+    struct instance *i = NULL, *old;
+    struct ulid node, id, service;
+    kith_time kept_us = 0;
+
+    if (!instance_key(row->key, &node, &id))
+        return;
+    old = catalog_instance(c, &node, &id);
+    c->taken_before = old ? (int)old->state : CATALOG_UNKNOWN;
+    if (old && !(row->flags & ROW_TOMBSTONE) && old->content->digest.hash == row->hash)
+        return;
+    if (!(row->flags & ROW_TOMBSTONE))
+        i = instance_new(row, &service);
+    struct service *former = old ? old->service : NULL, *now = i ? need_service(c, &service) : NULL;
+
+    if (i) {
+        bool was_healthy = old && old->state == INSTANCE_STATE_RUNNING;
+        bool same = was_healthy == (i->state == INSTANCE_STATE_RUNNING);
+
+        kept_us = same ? now->healthy_changed_us : now_us;
+        i->service = now;
+    }
+    c->is_here = (old && is_slot_here(c, old)) || (i && is_slot_here(c, i));
+    if (old)
+        let_go(c, old, now_us);
+    if (i)
+        hold(c, i, kept_us);
+    if (former && former != now) {
+        catalog_touch(c, former);
+        stir(c, former);
+        drop_if_empty(c, former);
+    }
+    if (now) {
+        catalog_touch(c, now);
+        stir(c, now);
+    }
+}
+
+void catalog_row(struct catalog *c, const struct state *state, const struct row *row,
+                 kith_time now_us)
+{
+    struct ulid id;
+
+    c->taken = NULL;
+    c->is_here = c->is_nothing = false;
+    switch (row->table) {
+    case TABLE_ID_SERVICE:
+    case TABLE_ID_COUNT:
+    case TABLE_ID_SPEC:
+    case TABLE_ID_VERSION:
+    case TABLE_ID_JOB:
+        if (row->key.len < sizeof(id.b))
+            return;
+        memcpy(id.b, row->key.data, sizeof(id.b));
+        reload(c, state, &id);
+        return;
+    case TABLE_ID_NAME:
+        take_name(c, row);
+        return;
+    case TABLE_ID_PLACEMENT:
+        take_placement(c, row);
+        return;
+    case TABLE_ID_INSTANCE:
+        take_instance(c, row, now_us);
+        return;
+    default:
+        if (row->table == TABLE_ID_LEASE)
+            c->is_nothing = leases_row(&c->leases, &c->self, row, now_us);
+        voters_row(&c->voters, row);
+    }
+}
+
+void catalog_doubt(struct catalog *c, const struct state *state, const struct ulid *node, bool on)
+{
+    const struct row *row = state_first(state, TABLE_ID_INSTANCE, ulid_bytes(node));
+    const struct member *host = members_get(c->members, node);
+
+    for (; row; row = state_next(state, row, ulid_bytes(node))) {
+        struct instance *i = catalog_instance_of(c, row);
+        struct slot slot = i ? instance_slot(i) : (struct slot){0};
+        const struct placement *p = i ? catalog_placement(i->service, &slot) : NULL;
+        /* One that answered while its daemon was away, this time, was used all along. */
+        bool used = p && host && p->row.answers && p->row.answers + 1 >= host->incarnation &&
+                    ulid_equal(&p->row.instance, instance_id(i));
+
+        if (i)
+            i->doubted = on && !used;
+    }
+}
+
+void catalog_linger(struct catalog *c, const struct ulid *node, const struct ulid *id, bool on)
+{
+    struct instance *i = catalog_instance(c, node, id);
+
+    if (!i || i->lingers == on)
+        return;
+    i->lingers = on;
+    stir(c, i->service);
+}
+
+void catalog_deciders(struct catalog *c)
+{
+    struct service *s;
+
+    SERVICES_FOREACH(s, c)
+    {
+        s->decides = 0;
+        slots_due_all(s->due, /* at_once= */ false);
+        catalog_touch(c, s);
+    }
+}
+
+void catalog_member(struct catalog *c, const struct state *state, const struct ulid *node,
+                    kith_time now_us)
+{
+    const struct row *row = state_first(state, TABLE_ID_INSTANCE, ulid_bytes(node));
+
+    c->given++;
+    for (; row; row = state_next(state, row, ulid_bytes(node))) {
+        const struct instance *i = catalog_instance_of(c, row);
+
+        if (!i)
+            continue;
+        if (i->state == INSTANCE_STATE_RUNNING)
+            i->service->healthy_changed_us = now_us;
+        stir(c, i->service);
+    }
+    catalog_deciders(c);
+}

@@ -1,0 +1,254 @@
+#include "core/control/catalog/copy_status.h"
+
+#include "core/control/catalog/service_status.h"
+#include "core/wire/text.h"
+
+bool copy_status_can_serve(const struct catalog *c, const struct turn *t, const struct volume *v,
+                           const struct ulid *node)
+{
+    struct arena mem = {0};
+    struct copy_row row = copy_row_of(t->state, node, &v->pool.set, &mem);
+    bool can = copy_is_standby(v, node) && node_lives(c, node) &&
+               copy_is_complete(&c->volumes, v, &row.snapshot);
+
+    /* It is about to delete its link to the volume. */
+    for (uint32_t k = 0; k < c->volumes.count; k++)
+        can &= !copy_set_has(v, &c->volumes.items[k]) ||
+               !volume_is_left_on(&c->volumes.items[k], node);
+    arena_deinit(&mem);
+    return can;
+}
+
+/* The standbys' clocks may have changed `time_ms`, so copies of one generation are ordered by id. */
+static bool is_newer(const struct volume *v, const struct copy_snapshot *a,
+                     const struct copy_snapshot *b)
+{
+    if (copy_is_in_history(v, a) != copy_is_in_history(v, b))
+        return copy_is_in_history(v, a);
+    if (ulid_equal(&a->generation, &b->generation))
+        return ulid_compare(&a->id, &b->id) > 0;
+    return ulid_equal(&a->generation, &v->pool.generation) ||
+           (!ulid_equal(&b->generation, &v->pool.generation) &&
+            ulid_compare(&a->generation, &b->generation) > 0);
+}
+
+bool copy_status_best(const struct catalog *c, const struct turn *t, const struct volume *v,
+                      struct ulid *ret)
+{
+    struct copy_snapshot best = {0};
+    struct arena mem = {0};
+    bool found = false;
+
+    for (uint32_t k = 0; k < v->pool.standbys_n; k++) {
+        const struct ulid *node = &v->pool.standbys[k];
+        struct copy_snapshot own = copy_row_of(t->state, node, &v->pool.set, &mem).snapshot;
+
+        if (copy_status_can_serve(c, t, v, node) && (!found || is_newer(v, &own, &best))) {
+            best = own;
+            *ret = *node;
+            found = true;
+        }
+    }
+    arena_deinit(&mem);
+    return found;
+}
+
+static const struct volume *find_outsider(const struct catalog *c, const struct volume *v,
+                                          struct arena *mem)
+{
+    struct volume_group group = volumes_group(c, v->name, mem);
+
+    for (uint32_t k = 0; k < group.names_n; k++) {
+        const struct volume *other = volumes_find(&c->volumes, group.names[k]);
+
+        if (other && !copy_set_has(v, other))
+            return other;
+    }
+    return NULL;
+}
+
+/* Of the copies themselves, for automatic and manual failover alike. */
+static const char *find_gap(const struct catalog *c, const struct turn *t, const struct volume *v,
+                            struct ulid *ret, struct arena *mem)
+{
+    const struct volume *outsider = find_outsider(c, v, mem);
+
+    if (outsider)
+        return arena_printf(mem, "the copies lack the volume " BYTES_FMT,
+                            BYTES_ARG(outsider->name));
+    if (!copy_status_best(c, t, v, ret))
+        return v->pool.standbys_n ? "no live standby has a copy" : "no other host can be a standby";
+    struct copy_snapshot copy = copy_row_for(t->state, ret, v, mem).snapshot;
+    struct copy_row home = copy_row_for(t->state, &v->home, v, mem);
+    uint64_t age_ms = copy_age_ms(&copy, t->wall_us / KITH_MS);
+
+    if (age_ms > v->pool.policy.max_loss_ms)
+        return arena_printf(mem, "the newest copy is %llu s old, more than max_loss",
+                            (unsigned long long)(age_ms / 1000));
+    if (!copy_is_in_history(v, &copy))
+        return "the newest copy is from before the last failover";
+    if (copy_is_before_restore(&home, &copy))
+        return "no standby has the restored data yet";
+    if (home.final_failed ||
+        (home.snapshot.final && ulid_equal(&home.snapshot.generation, &v->pool.generation) &&
+         !ulid_equal(&home.snapshot.id, &copy.id)))
+        return "no standby has the last changes from before the shutdown";
+    return NULL;
+}
+
+static bool is_needed(const struct catalog *c, const struct volume *v, struct arena *mem)
+{
+    struct volume_group group = volumes_group(c, v->name, mem);
+    bool needed = false;
+
+    for (uint32_t k = 0; k < group.services_n; k++)
+        needed |= service_active(c, group.services[k]);
+    return needed;
+}
+
+const char *copy_status_obstacle(const struct catalog *c, const struct turn *t,
+                                 const struct volume *v, struct ulid *ret, struct arena *mem)
+{
+    const char *gap = find_gap(c, t, v, ret, mem);
+
+    /* The home may have its last changes in a plain directory by now, which a later move would replace. */
+    for (uint32_t k = 0; !gap && k < c->volumes.count; k++) {
+        if (copy_set_has(v, &c->volumes.items[k]) &&
+            c->volumes.items[k].state == VOLUME_STATE_SWITCHING)
+            gap = "a volume was leaving the pool";
+    }
+    if (v->pool.fencing != VOLUME_FENCING_ON && !v->pool.policy.manual &&
+        c->voters.n < COPY_VOTERS && copy_status_best(c, t, v, ret))
+        return "it needs three voters";
+    if (gap || v->pool.fencing != VOLUME_FENCING_ON)
+        return gap ? gap : "its failover is manual";
+    return is_needed(c, v, mem) ? NULL
+                                : "no running service needs it, and its host may have newer data";
+}
+
+/* ---- for people ---- */
+
+static void describe_hosts(struct volume_info *info, const struct catalog *c, const struct turn *t,
+                           const struct volume *v, struct arena *mem)
+{
+    struct copy_info *copies = arena_array(mem, v->pool.standbys_n + 1, sizeof(*copies));
+
+    info->copies = copies;
+    for (uint32_t k = 0; k < v->pool.standbys_n; k++) {
+        const struct ulid *node = &v->pool.standbys[k];
+        struct copy_row row = copy_row_for(t->state, node, v, mem);
+        bool has = copy_has_volume(&row.snapshot, &v->id);
+
+        copies[info->copies_n++] =
+            (struct copy_info){.host = node_name(c, node),
+                               .up = node_lives(c, node),
+                               .time_ms = has ? row.snapshot.time_ms : 0,
+                               .age_ms = has ? copy_age_ms(&row.snapshot, t->wall_us / KITH_MS) : 0,
+                               .error = row.error};
+    }
+}
+
+static void describe_fallback(struct volume_info *info, const struct catalog *c,
+                              const struct turn *t, const struct volume *v, struct arena *mem)
+{
+    struct bytes *all = arena_array(mem, VOLUME_INFO_FALLBACK_MAX_ITEMS, sizeof(*all));
+
+    info->fallback = all;
+    for (uint32_t k = 0; k <= v->pool.standbys_n && k < VOLUME_INFO_FALLBACK_MAX_ITEMS; k++) {
+        const struct ulid *node = k ? &v->pool.standbys[k - 1] : &v->home;
+        struct bytes why = copy_row_of(t->state, node, &v->pool.set, mem).fallback;
+
+        if (why.len)
+            all[info->fallback_n++] = bytes_str(arena_printf(
+                mem, BYTES_FMT ": " BYTES_FMT, BYTES_ARG(node_name(c, node)), BYTES_ARG(why)));
+    }
+}
+
+/* They stay when the volume leaves its set. */
+static void describe_aside(struct volume_info *info, const struct catalog *c, const struct turn *t,
+                           const struct volume *v, struct arena *mem)
+{
+    const struct ulid *hosts;
+    uint32_t n = copy_aside_hosts(&hosts, t->state, &v->id, mem);
+    struct bytes *names = arena_array(mem, n + 1, sizeof(*names));
+
+    for (uint32_t k = 0; k < n; k++)
+        names[k] = node_called(c, &hosts[k]);
+    info->aside = names;
+    info->aside_n = n;
+}
+
+static const char *find_weak_standby(const struct volume_info *info, const struct volume *v,
+                                     struct arena *mem)
+{
+    const char *why = "no other host can be a standby";
+    uint32_t good = 0;
+
+    for (uint32_t k = 0; k < info->copies_n; k++) {
+        const struct copy_info *copy = &info->copies[k];
+        struct bytes host = copy->host;
+
+        if (!copy->up)
+            why = arena_printf(mem, "the standby " BYTES_FMT " is down", BYTES_ARG(host));
+        else if (copy->error.len)
+            why = arena_printf(mem, BYTES_FMT ": " BYTES_FMT, BYTES_ARG(host),
+                               BYTES_ARG(copy->error));
+        else if (!copy->time_ms)
+            why = arena_printf(mem, BYTES_FMT " has no copy yet", BYTES_ARG(host));
+        else if (copy_is_behind(&v->pool.policy, copy->age_ms))
+            why = arena_printf(mem, "the copy on " BYTES_FMT " is %llu s old", BYTES_ARG(host),
+                               (unsigned long long)(copy->age_ms / 1000));
+        else
+            good++;
+    }
+    return good < info->copies_wanted ? why : NULL;
+}
+
+static const char *find_problem(const struct volume_info *info, const struct catalog *c,
+                                const struct turn *t, const struct volume *v, struct arena *mem)
+{
+    struct bytes error = copy_row_of(t->state, &v->home, &v->pool.set, mem).error;
+    const char *why;
+    struct ulid best;
+
+    if (!node_lives(c, &v->home)) {
+        why = copy_status_obstacle(c, t, v, &best, mem);
+        if (!why && !quorum_lives(quorum_of(c)))
+            why = "there is no majority of the voters";
+        if (!why)
+            return arena_printf(mem, BYTES_FMT " takes over when the lease of its host has expired",
+                                BYTES_ARG(node_name(c, &best)));
+        return arena_printf(mem, "no automatic failover: %s%s", why,
+                            copy_status_best(c, t, v, &best) ? "; see `kith volume promote`" : "");
+    }
+    if (error.len)
+        return arena_printf(mem, BYTES_FMT ": " BYTES_FMT, BYTES_ARG(info->host), BYTES_ARG(error));
+    why = find_weak_standby(info, v, mem);
+    return why ? why : find_gap(c, t, v, &best, mem);
+}
+
+void copy_status_describe(struct volume_info *info, const struct catalog *c, const struct turn *t,
+                          const struct volume *v, uint32_t wanted, struct arena *mem)
+{
+    const char *problem = wanted ? "it has no standby copies yet" : NULL;
+
+    info->copies_wanted = wanted;
+    describe_aside(info, c, t, v, mem);
+    if (wanted && v->conversion_failed)
+        problem = arena_str(mem, v->note);
+    if (volume_is_pooled(v))
+        info->set = v->pool.set;
+    if (volume_is_pooled(v) && !wanted && !v->pool.policy.count) { /* it has snapshots only */
+        struct bytes error = copy_row_of(t->state, &v->home, &v->pool.set, mem).error;
+
+        problem = error.len ? arena_str(mem, error) : NULL;
+    } else if (volume_is_pooled(v)) {
+        info->copies_wanted = wanted ? wanted : v->pool.policy.count;
+        info->failover = bytes_str(v->pool.fencing == VOLUME_FENCING_ON ? "automatic" : "manual");
+        describe_hosts(info, c, t, v, mem);
+        describe_fallback(info, c, t, v, mem);
+        problem = find_problem(info, c, t, v, mem);
+    }
+    if (problem)
+        info->problem = wire_text_make(mem, bytes_str(problem), VOLUME_INFO_PROBLEM_MAX);
+}

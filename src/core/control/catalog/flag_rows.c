@@ -1,0 +1,90 @@
+#include "core/control/catalog/flag_rows.h"
+
+#include "core/flags/flag_check.h"
+#include "core/flags/flag_pack.h"
+
+#define MARK "\t" /* no service's name begins so */
+
+struct bytes flag_rows_key(struct bytes name, struct arena *mem)
+{
+    return bytes_str(arena_printf(mem, FLAG_ROWS_FLAG BYTES_FMT, BYTES_ARG(name)));
+}
+
+struct bytes flag_rows_trial_key(struct bytes name, const struct ulid *round, struct arena *mem)
+{
+    struct ulid_text text = {""};
+
+    if (round)
+        text = ulid_text(round);
+    return bytes_str(arena_printf(mem, FLAG_ROWS_TRIAL BYTES_FMT "/%s", BYTES_ARG(name), text.s));
+}
+
+struct bytes flag_rows_name(struct bytes key)
+{
+    size_t from = 0, until;
+
+    while (from < key.len && key.data[from++] != '/')
+        ;
+    for (until = from; until < key.len && key.data[until] != '/';)
+        until++;
+    return bytes_of(key.data + from, until - from);
+}
+
+bool flag_rows_get(const struct state *state, struct bytes name, struct flag_state *ret,
+                   struct arena *mem)
+{
+    struct wire_error err;
+    struct row row;
+
+    *ret = (struct flag_state){0};
+    if (!flag_is_name(name) || !state_look(state, TABLE_ID_FLAG, flag_rows_key(name, mem), &row) ||
+        flag_row_decode(&ret->row, arena_bytes(mem, row.value), mem, &err) ||
+        flag_check(&ret->row.spec))
+        return false;
+    if (flag_arms(&ret->row.spec) &&
+        state_look(state, TABLE_ID_FLAG, flag_rows_trial_key(name, &ret->row.round, mem), &row) &&
+        flag_progress_decode(&ret->progress, arena_bytes(mem, row.value), mem, &err))
+        ret->progress = (struct flag_progress){0};
+    return true;
+}
+
+void flag_rows_touch(struct lookup_changes *l, struct bytes name)
+{
+    struct buf marked = {0};
+
+    buf_printf(&marked, MARK BYTES_FMT, BYTES_ARG(name));
+    if (flag_is_name(name))
+        lookup_changes_service(l, buf_bytes(&marked));
+    buf_deinit(&marked);
+}
+
+void flag_rows_touch_all(struct lookup_changes *l, const struct state *state)
+{
+    struct row row = {0};
+
+    while (state_walk(state, TABLE_ID_FLAG, &row))
+        flag_rows_touch(l, flag_rows_name(row.key));
+}
+
+bool flag_rows_has(struct bytes name)
+{
+    return bytes_starts(name, bytes_str(MARK));
+}
+
+void flag_rows_fill(const struct state *state, struct bytes host, struct lookup_service *ret,
+                    struct arena *mem)
+{
+    struct flag_state flag;
+
+    ret->space = bytes_str(FLAG_SPACE);
+    ret->name = bytes_of(ret->name.data + 1, ret->name.len - 1);
+    ret->gone = !flag_rows_get(state, ret->name, &flag, mem);
+    if (ret->gone)
+        return;
+    struct flag_words words = flag_pack(&flag.row.spec, &flag.progress, host, mem);
+    struct pair *says = arena_alloc(mem, sizeof(*says));
+
+    says->value = bytes_of(words.at, words.n * sizeof(*words.at));
+    ret->meta = says;
+    ret->meta_n = 1;
+}

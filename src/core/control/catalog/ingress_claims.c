@@ -1,0 +1,350 @@
+#include "core/control/catalog/ingress_claims.h"
+
+#include "core/control/catalog/catalog.h"
+#include "core/wire/ingress_names.h"
+#include "lib/base/mem.h"
+
+#include <string.h>
+
+/* A wildcard comes right before the names that it covers. */
+static int compare_names(struct bytes a, struct bytes b)
+{
+    int order = bytes_compare(ingress_name_parent(a), ingress_name_parent(b));
+
+    order = order ? order : (int)ingress_name_is_wildcard(b) - (int)ingress_name_is_wildcard(a);
+    return order ? order : bytes_compare(a, b);
+}
+
+static int compare_routes(const struct ingress_claim *a, const struct ingress_claim *b)
+{
+    int order = compare_names(a->route.name, b->route.name);
+
+    order = order ? order : ulid_compare(&a->name_claim, &b->name_claim);
+    order = order ? order : bytes_compare(a->route.path, b->route.path);
+    order = order ? order : ulid_compare(&a->path_claim, &b->path_claim);
+    return order ? order : bytes_compare(a->rank, b->rank);
+}
+
+static int compare_services(const struct ingress_claim *a, const struct ingress_claim *b)
+{
+    int order = ulid_compare(&a->service->id, &b->service->id);
+
+    return order ? order : (a->index > b->index) - (a->index < b->index);
+}
+
+TREE_DEFINE(route_tree, ingress_claim, by_route, compare_routes)
+TREE_DEFINE(claimant_tree, ingress_claim, by_service, compare_services)
+
+struct ingress_claims {
+    struct route_tree routes;
+    struct claimant_tree claimants;
+    uint32_t certificates; /* claims that have one */
+};
+
+struct ingress_route ingress_route_of(const struct service_spec *spec, uint32_t index,
+                                      struct arena *mem)
+{
+    struct bytes path = spec->mesh.path;
+
+    if (index >= ingress_names_count(&spec->mesh) || spec->mesh.kind != MESH_KIND_HTTP)
+        return (struct ingress_route){0};
+    while (path.len && path.data[path.len - 1] == '/')
+        path.len--;
+    return (struct ingress_route){
+        ingress_name_normal(ingress_names_get(&spec->mesh, index).host, mem), path};
+}
+
+bool ingress_route_equal(struct ingress_route a, struct ingress_route b)
+{
+    return bytes_equal(a.name, b.name) && bytes_equal(a.path, b.path);
+}
+
+/* ---- the index ---- */
+
+static struct ingress_claim *claim_of(const struct catalog *c, const struct service *s,
+                                      uint32_t index)
+{
+    struct ingress_claim key = {.service = s, .index = index};
+
+    return c->ingress && s ? TREE_FIND(claimant_tree, &c->ingress->claimants, &key) : NULL;
+}
+
+/* The first claim on that name from `at` on. A service that lost its own name to a twin does not count. */
+static struct ingress_claim *counted(const struct catalog *c, struct ingress_claim *at,
+                                     struct bytes name)
+{
+    while (at && bytes_equal(at->route.name, name) && service_is_alias(c, at->service))
+        at = TREE_NEXT(route_tree, /* tree= */ NULL, at);
+    return at && bytes_equal(at->route.name, name) ? at : NULL;
+}
+
+static struct ingress_claim *first(const struct catalog *c, struct ingress_claim key)
+{
+    return c->ingress ? counted(c, TREE_FROM(route_tree, &c->ingress->routes, &key), key.route.name)
+                      : NULL;
+}
+
+static struct ingress_claim *first_of(const struct catalog *c, struct bytes name)
+{
+    return first(c, (struct ingress_claim){.route.name = name});
+}
+
+static struct ingress_claim *next(const struct catalog *c, struct ingress_claim *at)
+{
+    return counted(c, TREE_NEXT(route_tree, /* tree= */ NULL, at), at->route.name);
+}
+
+/* The first claim that counts from `at` on, on another name than `skipped`. */
+static struct ingress_claim *other_name(const struct catalog *c, struct ingress_claim *at,
+                                        struct bytes skipped)
+{
+    while (at && (bytes_equal(at->route.name, skipped) || service_is_alias(c, at->service)))
+        at = TREE_NEXT(route_tree, /* tree= */ NULL, at);
+    return at;
+}
+
+static struct ingress_claim *unconst(const struct ingress_claim *claim)
+{
+    return (struct ingress_claim *)(uintptr_t)claim;
+}
+
+const struct ingress_claim *ingress_claims_next_covered(const struct catalog *c,
+                                                        struct bytes wildcard,
+                                                        const struct ingress_claim *after)
+{
+    if (!c->ingress || !ingress_name_is_wildcard(wildcard))
+        return NULL;
+    const struct ingress_claim *at =
+        after ? other_name(c, unconst(after), after->route.name)
+              : other_name(c,
+                           TREE_FROM(route_tree, &c->ingress->routes,
+                                     &(struct ingress_claim){.route.name = wildcard}),
+                           wildcard);
+
+    return at && bytes_equal(ingress_name_parent(at->route.name), ingress_name_parent(wildcard))
+               ? at
+               : NULL;
+}
+
+static void touch_services(const struct catalog *c, struct bytes name)
+{
+    for (struct ingress_claim *at = first_of(c, name); at; at = next(c, at))
+        lookup_changes_service(c->lookups, at->service->row.name);
+}
+
+static void touch_name(const struct catalog *c, struct bytes name)
+{
+    touch_services(c, name);
+    for (const struct ingress_claim *at = NULL;
+         (at = ingress_claims_next_covered(c, name, at)) != NULL;)
+        touch_services(c, at->route.name);
+}
+
+void ingress_claims_touch(const struct catalog *c, const struct service *s)
+{
+    const struct ingress_claim *own;
+
+    for (uint32_t i = 0; (own = claim_of(c, s, i)) != NULL; i++)
+        touch_name(c, own->route.name);
+}
+
+static struct bytes copy_to(uint8_t **at, struct bytes text)
+{
+    if (text.len)
+        memcpy(*at, text.data, text.len);
+    *at += text.len;
+    return bytes_of(*at - text.len, text.len);
+}
+
+/* One allocation with its texts. NULL: the specification has no such name. */
+static struct ingress_claim *claim_new(const struct service *s, const struct service_spec *spec,
+                                       uint32_t index)
+{
+    struct arena mem = {0};
+    struct ingress_route route = ingress_route_of(spec, index, &mem);
+    struct ingress_claim *claim = NULL;
+
+    if (route.name.len) {
+        struct ingress_name name = ingress_names_get(&spec->mesh, index);
+        /* Earlier releases matched the name without a dot, then the longer path as written, then the first service. */
+        struct bytes rank =
+            bytes_str(arena_printf(&mem, "%03zu %03zu " BYTES_FMT " %s %u", name.host.len,
+                                   MESH_SPEC_PATH_MAX - spec->mesh.path.len, BYTES_ARG(s->row.name),
+                                   ulid_text(&s->id).s, (unsigned)index));
+
+        claim = mem_alloc(sizeof(*claim) + route.name.len + route.path.len + rank.len +
+                          name.author.len + spec->mesh.certificate.len);
+        uint8_t *texts = (uint8_t *)(claim + 1);
+
+        *claim = (struct ingress_claim){.service = s,
+                                        .index = index,
+                                        .name_claim = name.name_claim,
+                                        .path_claim = name.path_claim};
+        claim->route.name = copy_to(&texts, route.name);
+        claim->route.path = copy_to(&texts, route.path);
+        claim->rank = copy_to(&texts, rank);
+        claim->author = copy_to(&texts, name.author);
+        claim->certificate = copy_to(&texts, spec->mesh.certificate);
+    }
+    arena_deinit(&mem);
+    return claim;
+}
+
+/* Either may be NULL. */
+static void replace(struct catalog *c, struct ingress_claim *old, struct ingress_claim *claim)
+{
+    if (old && claim && compare_routes(old, claim) == 0 &&
+        bytes_equal(old->author, claim->author) &&
+        bytes_equal(old->certificate, claim->certificate)) {
+        mem_free(claim);
+        return;
+    }
+    if (old) {
+        TREE_REMOVE(route_tree, &c->ingress->routes, old);
+        TREE_REMOVE(claimant_tree, &c->ingress->claimants, old);
+        c->ingress->certificates -= old->certificate.len > 0;
+        touch_name(c, old->route.name);
+        mem_free(old);
+    }
+    if (!claim)
+        return;
+    if (!c->ingress)
+        c->ingress = mem_alloc(sizeof(*c->ingress));
+    TREE_INSERT(route_tree, &c->ingress->routes, claim);
+    TREE_INSERT(claimant_tree, &c->ingress->claimants, claim);
+    c->ingress->certificates += claim->certificate.len > 0;
+    touch_name(c, claim->route.name);
+}
+
+void ingress_claims_set(struct catalog *c, const struct service *s, const struct service_spec *spec)
+{
+    for (uint32_t i = 0;; i++) {
+        struct ingress_claim *old = claim_of(c, s, i), *claim = spec ? claim_new(s, spec, i) : NULL;
+
+        if (!old && !claim)
+            return;
+        replace(c, old, claim);
+    }
+}
+
+bool ingress_claims_have_certificates(const struct catalog *c)
+{
+    return c->ingress && c->ingress->certificates;
+}
+
+void ingress_claims_free(struct ingress_claims *all)
+{
+    struct ingress_claim *claim, *following;
+
+    if (!all)
+        return;
+    TREE_FOREACH_SAFE(claim, route_tree, &all->routes, following)
+    {
+        TREE_REMOVE(route_tree, &all->routes, claim);
+        mem_free(claim);
+    }
+    mem_free(all);
+}
+
+/* ---- who wins ---- */
+
+static bool shares_name(const struct ingress_claim *a, const struct ingress_claim *b)
+{
+    return a && b && ulid_equal(&a->name_claim, &b->name_claim);
+}
+
+/* The first claim on the name, or on its wildcard if that is older. */
+static struct ingress_claim *oldest_for(const struct catalog *c, struct bytes name)
+{
+    struct bytes parent = ingress_name_parent(name);
+    struct ingress_claim *exact = first_of(c, name), *wildcard = NULL;
+    uint8_t text[MESH_SPEC_HOST_MAX + 2] = {'*', '.'};
+
+    if (parent.len && parent.len <= MESH_SPEC_HOST_MAX) {
+        memcpy(text + 2, parent.data, parent.len);
+        wildcard = first_of(c, bytes_of(text, parent.len + 2));
+    }
+    return wildcard && (!exact || ulid_compare(&wildcard->name_claim, &exact->name_claim) < 0)
+               ? wildcard
+               : exact;
+}
+
+const struct ingress_claim *ingress_claims_kept(const struct catalog *c, const struct service *s,
+                                                struct ingress_route route)
+{
+    const struct ingress_claim *own;
+
+    for (uint32_t i = 0; (own = claim_of(c, s, i)) != NULL; i++) {
+        if (ingress_route_equal(own->route, route))
+            return shares_name(own, oldest_for(c, route.name)) ? own : NULL;
+    }
+    return NULL;
+}
+
+/* /shop covers /shop and /shop/cart, but not /shops. */
+static bool covers(struct bytes path, struct bytes below)
+{
+    return bytes_starts(below, path) && (below.len == path.len || below.data[path.len] == '/');
+}
+
+const struct ingress_claim *ingress_claims_owner(const struct catalog *c,
+                                                 struct ingress_route route)
+{
+    struct ingress_claim *oldest = oldest_for(c, route.name);
+    const struct ingress_claim *longest = NULL;
+
+    for (struct ingress_claim *at = oldest; shares_name(at, oldest); at = next(c, at)) {
+        if (covers(at->route.path, route.path) &&
+            (!longest || at->route.path.len > longest->route.path.len))
+            longest = at;
+        if (ulid_compare(&at->path_claim, &oldest->path_claim) < 0)
+            oldest = at;
+    }
+    return longest ? longest : oldest;
+}
+
+const struct ingress_claim *ingress_claims_winner(const struct catalog *c, const struct service *s,
+                                                  uint32_t index)
+{
+    const struct ingress_claim *own = claim_of(c, s, index);
+
+    if (!own)
+        return NULL;
+    if (!ingress_claims_kept(c, s, own->route))
+        return ingress_claims_owner(c, own->route);
+    const struct ingress_claim *best =
+        first(c, (struct ingress_claim){.route = own->route, .name_claim = own->name_claim});
+
+    return best == own ? NULL : best;
+}
+
+/* ---- the names that get requests ---- */
+
+const struct ingress_claim *ingress_claims_find_name(const struct catalog *c, struct bytes name)
+{
+    const struct ingress_claim *oldest = oldest_for(c, name);
+
+    return oldest && bytes_equal(oldest->route.name, name) ? oldest : NULL;
+}
+
+const struct ingress_claim *ingress_claims_next_name(const struct catalog *c,
+                                                     const struct ingress_claim *after)
+{
+    if (!c->ingress)
+        return NULL;
+    struct ingress_claim *at =
+        after ? other_name(c, unconst(after), after->route.name)
+              : other_name(c, TREE_FIRST(route_tree, &c->ingress->routes), (struct bytes){0});
+
+    while (at && oldest_for(c, at->route.name) != at)
+        at = other_name(c, at, at->route.name);
+    return at;
+}
+
+const struct ingress_claim *ingress_claims_next_sharer(const struct catalog *c,
+                                                       const struct ingress_claim *after)
+{
+    const struct ingress_claim *at = next(c, unconst(after));
+
+    return shares_name(at, after) ? at : NULL;
+}

@@ -1,0 +1,57 @@
+#ifndef KITH_CONTROL_LOOKUP_CHANGES_H
+#define KITH_CONTROL_LOOKUP_CHANGES_H
+/*
+ * The services and hosts whose changes this host's applications have not received yet. Code that changes something
+ * records it here, and core/control/endpoints/lookups.h publishes it.
+ */
+#include "lib/base/tree.h"
+#include "lib/base/ulid.h"
+
+#include <stdbool.h>
+
+struct changed_name {
+    struct bytes name; /* owned */
+    TREE_ENTRY(changed_name) by_name;
+};
+
+struct changed_member {
+    struct ulid id;
+    TREE_ENTRY(changed_member) by_id;
+};
+
+static inline int changed_name_compare(const struct changed_name *a, const struct changed_name *b)
+{
+    return bytes_compare(a->name, b->name);
+}
+
+static inline int changed_member_compare(const struct changed_member *a,
+                                         const struct changed_member *b)
+{
+    return ulid_compare(&a->id, &b->id);
+}
+
+TREE_HEAD(changed_names, changed_name);
+TREE_HEAD(changed_members, changed_member);
+TREE_FUNCTIONS(changed_names, changed_name, by_name, changed_name_compare)
+TREE_FUNCTIONS(changed_members, changed_member, by_id, changed_member_compare)
+
+struct lookup_changes { /* a zeroed one is valid and off */
+    bool on;            /* this host has applications that read */
+    uint64_t
+        round; /* counts up as names are told: whoever knows that a name is waiting need not say it again */
+    struct changed_names names;
+    struct changed_members members;
+};
+
+void lookup_changes_deinit(struct lookup_changes *l);
+/* Something about the service that is, or was, of this name has changed. May be given NULL. */
+void lookup_changes_service(struct lookup_changes *l, struct bytes name);
+/* So has something about the member. */
+void lookup_changes_member(struct lookup_changes *l, const struct ulid *id);
+
+/* They are told. */
+void lookup_changes_drop_name(struct lookup_changes *l, struct changed_name *n);
+void lookup_changes_drop_member(struct lookup_changes *l, struct changed_member *m);
+bool lookup_changes_empty(const struct lookup_changes *l);
+
+#endif

@@ -1,0 +1,133 @@
+#include "core/control/catalog/mentions.h"
+
+#include "core/control/catalog/names.h"
+#include "lib/base/mem.h"
+#include "lib/graph/graph_query.h"
+
+/* Returns how many there are then. */
+static uint16_t mention_add(struct mention *list, uint16_t count, struct service *s,
+                            struct bytes name)
+{
+    for (uint32_t k = 0; k < count; k++) {
+        if (bytes_equal(list[k].name, name))
+            return count;
+    }
+    list[count] = (struct mention){.name = name, .service = s};
+    return count + 1;
+}
+
+void mentions_set(struct service *s, const struct service_spec *spec)
+{
+    uint32_t needs_n = spec ? spec->needs_n : 0, rules_n = spec ? spec->affinity_n : 0;
+
+    mem_free(s->mentions);
+    s->mentions = mem_alloc((1 + (size_t)needs_n + rules_n) * sizeof(*s->mentions));
+    s->mentions_n = mention_add(s->mentions, 0, s, s->row.name);
+    for (uint32_t k = 0; k < needs_n; k++)
+        s->mentions_n = mention_add(s->mentions, s->mentions_n, s, spec->needs[k]);
+    for (uint32_t k = 0; k < rules_n; k++)
+        s->rules_n =
+            mention_add(&s->mentions[s->mentions_n], s->rules_n, s, spec->affinity[k].service);
+}
+
+void mentions_put(struct catalog *c, struct service *s)
+{
+    for (uint32_t k = 0; k < s->mentions_n; k++)
+        TREE_INSERT(mention_tree, &c->mentions, &s->mentions[k]);
+    for (uint32_t k = 0; k < s->rules_n; k++)
+        TREE_INSERT(mention_tree, &c->rules, &s->mentions[s->mentions_n + k]);
+}
+
+void mentions_clear(struct catalog *c, struct service *s)
+{
+    for (uint32_t k = 0; k < s->mentions_n; k++)
+        TREE_REMOVE(mention_tree, &c->mentions, &s->mentions[k]);
+    for (uint32_t k = 0; k < s->rules_n; k++)
+        TREE_REMOVE(mention_tree, &c->rules, &s->mentions[s->mentions_n + k]);
+    s->mentions_n = s->rules_n = 0;
+}
+
+/* A node stays while an edge leads to it: the rows of its service may come after its name, in any order. */
+static void drop_if_alone(struct catalog *c, const struct ulid *id, struct arena *mem)
+{
+    const struct service *s = catalog_get(c, id);
+
+    if ((!s || !s->known) && !graph_dependants(c->graph, id, mem).count)
+        graph_remove_node(c->graph, id);
+}
+
+void mentions_edges(struct catalog *c, const struct service *s)
+{
+    bool states = s->known && service_has_spec(s) && !service_is_alias(c, s);
+    struct ulid to[SERVICE_SPEC_NEEDS_MAX_ITEMS];
+    struct arena mem = {0};
+    struct row spec = {0};
+    size_t count = 0;
+
+    for (uint32_t k = 1; states && k < s->mentions_n; k++) { /* its needs */
+        if (names_find(&c->names, s->mentions[k].name, &to[count]) &&
+            !ulid_equal(&to[count], &s->id))
+            count++;
+    }
+    if (count == 0 && !graph_has_node(c->graph, &s->id))
+        return; /* most services have no edges, and need no node then */
+    struct graph_ids before = graph_dependencies(c->graph, &s->id, &mem);
+
+    if (states)
+        content_read(s->contents[1], &spec);
+    (void)graph_set_edges(c->graph, &s->id, to, count,
+                          (struct graph_rank){.major = spec.version.major,
+                                              .minor = spec.version.minor,
+                                              .id = s->row.spec});
+    for (size_t k = 0; k < before.count; k++)
+        drop_if_alone(c, &before.ids[k], &mem);
+    drop_if_alone(c, &s->id, &mem);
+    arena_deinit(&mem);
+}
+
+static const struct mention *first_in(const struct mention_tree *tree, struct bytes name)
+{
+    struct service before_all = {0}; /* a key: of no id */
+    struct mention first = {.name = name, .service = &before_all};
+    const struct mention *m =
+        TREE_FROM(mention_tree, (struct mention_tree *)(uintptr_t)tree, &first);
+
+    return m && bytes_equal(m->name, name) ? m : NULL;
+}
+
+const struct mention *mentions_first(const struct catalog *c, struct bytes name)
+{
+    return first_in(&c->mentions, name);
+}
+
+const struct mention *mentions_first_rule(const struct catalog *c, struct bytes name)
+{
+    return first_in(&c->rules, name);
+}
+
+const struct mention *mentions_all_rules(const struct catalog *c)
+{
+    return TREE_FIRST(mention_tree, (struct mention_tree *)(uintptr_t)&c->rules);
+}
+
+const struct mention *mentions_after(const struct mention *m)
+{
+    return TREE_NEXT(mention_tree, NULL, (struct mention *)(uintptr_t)m);
+}
+
+const struct mention *mentions_next(const struct mention *m)
+{
+    const struct mention *next = mentions_after(m);
+
+    return next && bytes_equal(next->name, m->name) ? next : NULL;
+}
+
+bool mentions_relate(const struct catalog *c, const struct service *s)
+{
+    const struct mention *m = mentions_first(c, s->row.name);
+
+    /* One that was renamed may be needed by a former name. */
+    if (s->mentions_n > 1 || names_next_former(c, &s->id, &(struct bytes){0}))
+        return true;
+    return m && (m->service != s || mentions_next(m));
+}

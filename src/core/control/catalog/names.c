@@ -1,0 +1,148 @@
+#include "core/control/catalog/names.h"
+
+#include "core/control/catalog/catalog.h"
+
+#include <string.h>
+
+static int compare_name(const void *element, const void *key)
+{
+    return bytes_compare(content_key(element), *(const struct bytes *)key);
+}
+
+static const struct sorted_list_rule by_name = {.compare = compare_name};
+
+/* Which service a name's row names. It is asked for at every turn, so what kithd writes is read without the codec. */
+static bool read_name(struct bytes value, struct ulid *ret)
+{
+    static const uint8_t head[] = {0x81, 0x01, 0xc4, sizeof(ret->b)}; /* {1: 16 bytes} */
+    struct name_row row;
+    struct arena mem = {0};
+    struct wire_error err;
+
+    /* With `renamed` it is a map of two, which begins in the same way. */
+    if (value.len >= sizeof(head) + sizeof(ret->b) &&
+        (value.data[0] == 0x81 || value.data[0] == 0x82) &&
+        memcmp(value.data + 1, head + 1, sizeof(head) - 1) == 0) {
+        memcpy(ret->b, value.data + sizeof(head), sizeof(ret->b));
+        return true;
+    }
+    bool good = !name_row_decode(&row, value, &mem, &err);
+
+    if (good)
+        *ret = row.service;
+    arena_deinit(&mem);
+    return good;
+}
+
+/* The name's place in the list, and the row that is there. */
+static struct content *name_at(const struct sorted_list *names, struct bytes name,
+                               struct sorted_list_place *ret)
+{
+    *ret = sorted_list_from(names, &by_name, &name);
+    struct content *n = sorted_list_at(names, *ret);
+
+    return n && bytes_equal(content_key(n), name) ? n : NULL;
+}
+
+bool names_find(const struct sorted_list *names, struct bytes name, struct ulid *ret)
+{
+    struct sorted_list_place place;
+    const struct content *n = name_at(names, name, &place);
+
+    return n && read_name(content_value(n), ret);
+}
+
+static void take(struct sorted_list *names, const struct row *row, bool belongs)
+{
+    struct sorted_list_place place;
+    struct content *former = name_at(names, row->key, &place);
+    struct ulid id;
+
+    if (!belongs) {
+        if (!former)
+            return;
+        sorted_list_take(names, &by_name, place);
+        content_release(former);
+    } else if (read_name(row->value, &id)) {
+        struct content *now = content_reference(content_of(row));
+
+        if (former)
+            sorted_list_replace(names, &by_name, place, now);
+        else
+            sorted_list_put(names, &by_name, place, now);
+        content_release(former);
+    }
+}
+
+void names_take(struct catalog *c, const struct row *row)
+{
+    bool there = !(row->flags & ROW_TOMBSTONE);
+    struct name_row says;
+    struct wire_error err;
+
+    take(&c->names, row, there);
+    take(&c->renamed, row,
+         there && !name_row_decode(&says, row->value, &c->scratch, &err) && says.renamed);
+}
+
+void names_deinit(struct sorted_list *names)
+{
+    struct content *n;
+
+    INSTANCES_FOREACH (n, names)
+        content_release(n);
+    sorted_list_deinit(names);
+}
+
+bool names_next_former(const struct catalog *c, const struct ulid *service, struct bytes *name)
+{
+    const struct sorted_list *all = &c->renamed;
+    const struct content *n;
+    struct ulid id;
+
+    if (!all->count)
+        return false;
+    for (struct sorted_list_place place = sorted_list_from(all, &by_name, name);
+         (n = sorted_list_at(all, place)) != NULL; place = sorted_list_next(all, place)) {
+        if (!bytes_equal(content_key(n), *name) && read_name(content_value(n), &id) &&
+            ulid_equal(&id, service)) {
+            *name = content_key(n);
+            return true;
+        }
+    }
+    return false;
+}
+
+/* ---- for catalog.h ---- */
+
+struct service *catalog_find(const struct catalog *c, struct bytes name)
+{
+    struct ulid id;
+    struct service *s = names_find(&c->names, name, &id) ? catalog_get(c, &id) : NULL;
+
+    return s && s->known ? s : NULL;
+}
+
+struct service *catalog_named(const struct catalog *c, struct bytes name)
+{
+    struct service *s = catalog_find(c, name);
+
+    return s && bytes_equal(s->row.name, name) ? s : NULL;
+}
+
+struct service *catalog_meant(const struct catalog *c, struct bytes word)
+{
+    struct service *s = catalog_find(c, word);
+    struct ulid id;
+
+    if (!s && ulid_parse(&id, word) == 0)
+        s = catalog_get(c, &id);
+    return s && s->known ? s : NULL;
+}
+
+bool service_is_alias(const struct catalog *c, const struct service *s)
+{
+    struct ulid id;
+
+    return names_find(&c->names, s->row.name, &id) && !ulid_equal(&id, &s->id);
+}

@@ -1,0 +1,119 @@
+#include "core/control/catalog/realm_rows.h"
+
+#include "core/auth/rolebook.h"
+#include "core/control/catalog/patterns.h"
+
+static bool read_row(const struct row *row, struct realm *ret, struct arena *mem)
+{
+    struct wire_error err;
+
+    ret->name = arena_bytes(mem, row->key);
+    return realm_row_decode(&ret->row, arena_bytes(mem, row->value), mem, &err) == 0;
+}
+
+bool realm_rows_next(const struct state *state, struct row *row, struct realm *ret,
+                     struct arena *mem)
+{
+    while (state_walk(state, TABLE_ID_REALM, row)) {
+        if (read_row(row, ret, mem))
+            return true;
+    }
+    return false;
+}
+
+bool realm_rows_find(const struct state *state, struct bytes name, struct realm *ret,
+                     struct arena *mem)
+{
+    struct row row;
+
+    return name.len && name.len <= STATE_KEY_MAX && state_look(state, TABLE_ID_REALM, name, &row) &&
+           read_row(&row, ret, mem);
+}
+
+bool realm_drills(const struct realm_row *r, struct bytes service)
+{
+    const size_t prefix = sizeof(REALM_DRILL_SERVICES) - 1;
+
+    return r->drill_until_ms && bytes_starts(service, bytes_str(REALM_DRILL_SERVICES)) &&
+           patterns_match(r->services, r->services_n,
+                          bytes_of(service.data + prefix, service.len - prefix));
+}
+
+bool realm_has(const struct realm_row *r, struct bytes service)
+{
+    return patterns_match(r->services, r->services_n, service) && !realm_drills(r, service);
+}
+
+bool realm_has_role(const struct realm_row *r, struct bytes role)
+{
+    return patterns_match(r->roles, r->roles_n, role) &&
+           !bytes_equal_str(role, ROLEBOOK_ANONYMOUS) &&
+           !bytes_starts(role, bytes_str(ROLEBOOK_BRIDGE));
+}
+
+bool realm_is_here(const struct realm_row *r)
+{
+    return r->active && !r->yields && !r->waits && !r->lapsed;
+}
+
+static bool find_resting(const struct state *state,
+                         bool (*has)(const struct realm_row *, struct bytes), struct bytes name,
+                         struct realm *ret, struct arena *mem)
+{
+    struct row row = {0};
+
+    while (realm_rows_next(state, &row, ret, mem)) {
+        if (!realm_is_here(&ret->row) && has(&ret->row, name))
+            return true;
+    }
+    return false;
+}
+
+bool realm_rows_rest(const struct state *state, struct bytes service, struct realm *ret,
+                     struct arena *mem)
+{
+    return find_resting(state, realm_has, service, ret, mem);
+}
+
+bool realm_rows_rest_role(const struct state *state, struct bytes role, struct realm *ret,
+                          struct arena *mem)
+{
+    return find_resting(state, realm_has_role, role, ret, mem);
+}
+
+uint64_t realm_rows_fence(const struct state *state, struct bytes service)
+{
+    struct arena mem = {0};
+    struct row row = {0};
+    struct realm of;
+    uint64_t most = 0;
+
+    while (realm_rows_next(state, &row, &of, &mem)) {
+        if (realm_has(&of.row, service) && of.row.fence > most)
+            most = of.row.fence;
+    }
+    arena_deinit(&mem);
+    return most;
+}
+
+static bool any_begins(const struct realm_row *r, struct bytes tree)
+{
+    uint32_t i = 0;
+
+    while (i < r->keys_n && !bytes_starts(r->keys[i], tree))
+        i++;
+    return i < r->keys_n;
+}
+
+bool realm_rows_rest_key(const struct state *state, struct bytes key, bool tree, struct realm *ret,
+                         struct arena *mem)
+{
+    struct row row = {0};
+
+    while (realm_rows_next(state, &row, ret, mem)) {
+        if (!realm_is_here(&ret->row) && (prefixes_match(ret->row.keys, ret->row.keys_n, key) ||
+                                          (tree && any_begins(&ret->row, key))))
+            return true;
+    }
+    return false;
+}

@@ -1,0 +1,151 @@
+#include "core/control/catalog/restore_drill.h"
+
+#include "core/control/catalog/backup_rows.h"
+#include "lib/base/name_syntax.h"
+
+#include <string.h>
+
+#define ORIGIN_KEY "kith.restore-drill"
+#define NAME_MARK  "-drill-"
+#define SHORTENED  60 /* a name that stack_full_name() has shortened is at least so long */
+
+bool restore_drill_may_be(struct bytes name, struct arena *mem)
+{
+    return name.len >= SHORTENED || strstr(arena_str(mem, name), NAME_MARK);
+}
+
+struct bytes restore_drill_origin(const struct service_spec *spec)
+{
+    for (uint32_t k = 0; spec && k < spec->meta_n; k++) {
+        if (bytes_equal_str(spec->meta[k].key, ORIGIN_KEY))
+            return spec->meta[k].value;
+    }
+    return (struct bytes){0};
+}
+
+struct bytes restore_drill_prefix(const struct service_spec *scratch, struct arena *mem)
+{
+    struct bytes stack = scratch->stack.name;
+
+    return bytes_str(arena_printf(mem, "%s%s" BYTES_FMT ".scratch.", arena_str(mem, stack),
+                                  stack.len ? "_" : "", BYTES_ARG(restore_drill_origin(scratch))));
+}
+
+static bool is_backed_up(const struct service_spec *of, struct bytes volume)
+{
+    VOLUME_MOUNTS_FOREACH (m, of) {
+        if (!m->read_only && bytes_equal(m->volume, volume))
+            return true;
+    }
+    return false;
+}
+
+static void set_mounts(struct service_spec *spec, const struct service_spec *of, struct arena *mem)
+{
+    const struct container_spec *from = &of->container;
+    struct volume_spec *folders = arena_array(mem, from->volumes_n + 1, sizeof(*folders));
+    struct mount_spec *mounts = arena_array(mem, from->mounts_n + 1, sizeof(*mounts));
+    struct container_spec *to = &spec->container;
+
+    to->volumes = folders;
+    to->mounts = mounts;
+    to->volumes_n = to->mounts_n = 0;
+    for (uint32_t k = 0; k < from->volumes_n; k++) {
+        if (!from->volumes[k].host.len || from->volumes[k].read_only)
+            folders[to->volumes_n++] = from->volumes[k];
+    }
+    for (uint32_t k = 0; k < from->mounts_n; k++) {
+        struct mount_spec m = from->mounts[k];
+
+        if (m.kind == MOUNT_KIND_VOLUME && is_backed_up(of, m.volume)) {
+            m.volume =
+                bytes_str(arena_printf(mem, "%s%s", arena_str(mem, restore_drill_prefix(spec, mem)),
+                                       arena_str(mem, backup_volume_part(of, m.volume, mem))));
+            m.must_exist = false;
+            m.seed = (struct bytes){0};
+        } else if (m.kind == MOUNT_KIND_VOLUME ||
+                   ((m.kind == MOUNT_KIND_HOST || m.kind == MOUNT_KIND_DEVICE) && !m.read_only)) {
+            continue;
+        }
+        mounts[to->mounts_n++] = m;
+    }
+}
+
+/* The host checks a port through the container's address, so that takes a network: an internal one, for it alone. */
+static void set_network(struct service_spec *spec, const struct service_spec *of, struct arena *mem)
+{
+    struct port_spec *ports = arena_array(mem, of->ports_n + 1, sizeof(*ports));
+    struct network_use *own = arena_alloc(mem, sizeof(*own));
+
+    spec->network.mode = NETWORK_MODE_NONE;
+    if (!of->ports_n)
+        return;
+    for (uint32_t k = 0; k < of->ports_n; k++) {
+        ports[k] = of->ports[k];
+        ports[k].port = ports[k].port && ports[k].inside ? ports[k].inside : ports[k].port;
+    }
+    own->name =
+        bytes_str(arena_printf(mem, "%snetwork", arena_str(mem, restore_drill_prefix(spec, mem))));
+    own->internal = true;
+    spec->ports = ports;
+    spec->ports_n = of->ports_n;
+    spec->network =
+        (struct network_spec){.mode = NETWORK_MODE_PRIVATE, .networks = own, .networks_n = 1};
+}
+
+static void set_names(struct service_spec *spec, const struct service_spec *of,
+                      const struct ulid *id, struct arena *mem)
+{
+    struct pair *origin = arena_alloc(mem, sizeof(*origin));
+    struct bytes name =
+        bytes_str(arena_printf(mem, "%.48s" NAME_MARK "%02x%02x%02x",
+                               arena_str(mem, of->stack.name.len ? of->stack.service : of->name),
+                               id->b[13], id->b[14], id->b[15]));
+
+    *origin = (struct pair){.key = bytes_str(ORIGIN_KEY), .value = of->name};
+    spec->meta = origin;
+    spec->meta_n = 1;
+    spec->name = name;
+    if (!of->stack.name.len)
+        return;
+    spec->stack = of->stack;
+    spec->stack.service = name;
+    spec->name = stack_full_name(mem, spec->stack.name, spec->stack.service);
+}
+
+const char *restore_drill_spec(struct service_spec *ret, const struct service_spec *of,
+                               const struct ulid *id, struct arena *mem)
+{
+    const struct container_spec *container = &of->container;
+
+    if (!container->image.len)
+        return "it is a plain process, which cannot be kept from the host's files and network";
+    if (container->privileged || container->devices_n || container->host_pid || container->host_ipc)
+        return "it is privileged, or has devices or namespaces of its host";
+    if (of->job.kind != JOB_KIND_NONE)
+        return "it is a job, and a drill runs no jobs";
+    *ret = (struct service_spec){.count = 1,
+                                 .container = *container,
+                                 .sealed = of->sealed,
+                                 .user = of->user,
+                                 .data = of->data,
+                                 .check = of->check,
+                                 .startup = of->startup,
+                                 .liveness = of->liveness,
+                                 .min_up_ms = of->min_up_ms,
+                                 .restart = of->restart,
+                                 .stop = of->stop,
+                                 .resources = of->resources,
+                                 .limits = of->limits};
+#define SAME_LIST(field) (ret->field = of->field, ret->field##_n = of->field##_n)
+    SAME_LIST(argv);
+    SAME_LIST(env);
+    SAME_LIST(secrets);
+    SAME_LIST(files);
+    SAME_LIST(require);
+#undef SAME_LIST
+    set_names(ret, of, id, mem);
+    set_mounts(ret, of, mem);
+    set_network(ret, of, mem);
+    return NULL;
+}

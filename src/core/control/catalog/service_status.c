@@ -1,0 +1,324 @@
+#include "core/control/catalog/service_status.h"
+
+#include "core/control/catalog/lost.h"
+#include "core/control/catalog/tags.h"
+
+bool node_lives(const struct catalog *c, const struct ulid *node)
+{
+    if (ulid_equal(node, &c->self))
+        return true;
+    const struct member *m = members_get(c->members, node);
+
+    return m && m->state == MEMBER_STATE_ALIVE && !m->forgotten;
+}
+
+bool node_restarts(const struct catalog *c, const struct ulid *node)
+{
+    const struct member *m = members_get(c->members, node);
+
+    return m && m->restarting && !lost_is_silent(c->lost, node);
+}
+
+struct bytes node_name(const struct catalog *c, const struct ulid *node)
+{
+    const struct member *m = members_get(c->members, node);
+
+    return m && m->row ? m->row->name : bytes_str("?");
+}
+
+struct bytes node_called(const struct catalog *c, const struct ulid *node)
+{
+    const struct member *m = members_get(c->members, node);
+
+    return m && m->row ? m->row->name : bytes_str("a host that was forgotten");
+}
+
+bool instance_runs(const struct catalog *c, const struct instance *i)
+{
+    return instance_state_runs((enum instance_state)i->state) && !i->doubted &&
+           node_lives(c, instance_node(i));
+}
+
+/* NULL: none speaks of it. */
+static const struct placement *placement_of(const struct instance *i)
+{
+    struct slot slot = instance_slot(i);
+    const struct placement *p = catalog_placement(i->service, &slot);
+
+    return p && ulid_equal(&p->row.instance, instance_id(i)) &&
+                   ulid_equal(&p->row.node, instance_node(i))
+               ? p
+               : NULL;
+}
+
+bool instance_placed(const struct catalog *c, const struct instance *i)
+{
+    (void)c;
+    return placement_of(i) != NULL;
+}
+
+bool instance_done(const struct instance *i)
+{
+    struct arena mem = {0};
+    bool done = i->done && ulid_equal(instance_spec(i), &i->service->row.spec) &&
+                instance_says(i, &mem)->restart_stamp == i->service->row.restart_stamp;
+
+    arena_deinit(&mem);
+    return done;
+}
+
+uint32_t service_finished(const struct service *s, bool well)
+{
+    struct instance *i;
+    uint32_t count = 0;
+
+    INSTANCES_FOREACH (i, service_instances(s))
+        count += (well ? i->succeeded : i->done) && placement_of(i) && instance_done(i);
+    return count;
+}
+
+bool placement_answers(const struct catalog *c, const struct placement *p)
+{
+    const struct member *host = members_get(c->members, &p->row.node);
+
+    return p->row.answers && host && host->state == MEMBER_STATE_DEAD &&
+           host->incarnation == p->row.answers;
+}
+
+bool instance_healthy(const struct catalog *c, const struct instance *i)
+{
+    const struct placement *p;
+
+    if (i->state != INSTANCE_STATE_RUNNING || i->yields || i->doubted)
+        return false;
+    return node_lives(c, instance_node(i)) ||
+           ((p = placement_of(i)) != NULL &&
+            (node_restarts(c, instance_node(i)) || placement_answers(c, p)));
+}
+
+bool instance_may_answer(const struct catalog *c, const struct instance *i)
+{
+    return i->state == INSTANCE_STATE_RUNNING && !i->yields &&
+           lost_is_fresh(c->lost, instance_node(i)) && placement_of(i) != NULL;
+}
+
+/* ---- several instances of one slot ---- */
+
+int64_t instance_started_ms(const struct instance *i)
+{
+    struct arena mem = {0};
+    int64_t ms = instance_says(i, &mem)->started_ms;
+
+    arena_deinit(&mem);
+    return ms;
+}
+
+static bool precedes(const struct instance *a, const struct instance *b)
+{
+    bool healthy_a = a->state == INSTANCE_STATE_RUNNING;
+
+    if (a->given_up != b->given_up)
+        return b->given_up;
+    if (healthy_a != (b->state == INSTANCE_STATE_RUNNING))
+        return healthy_a;
+    int64_t ms_a = instance_started_ms(a), ms_b = instance_started_ms(b);
+
+    if (a->renews && b->renews && ms_a != ms_b) /* a third version came: the second one serves */
+        return ms_a > ms_b;
+    return ms_a != ms_b ? ms_a < ms_b : ulid_compare(instance_id(a), instance_id(b)) < 0;
+}
+
+/* The first of those that are `is`; NULL: none. */
+static const struct instance *
+first_that(const struct catalog *c, const struct service *s, const struct slot *slot,
+           bool (*is)(const struct catalog *, const struct instance *))
+{
+    struct sorted_list_place at = instances_of_slot(service_instances(s), slot);
+    const struct instance *i, *first = NULL;
+
+    for (; (i = sorted_list_at(service_instances(s), at)) != NULL && instance_is_of(i, slot);
+         at = sorted_list_next(service_instances(s), at)) {
+        if (is(c, i) && (!first || precedes(i, first)))
+            first = i;
+    }
+    return first;
+}
+
+static bool is_staying(const struct catalog *c, const struct instance *i)
+{
+    return i->state != INSTANCE_STATE_STOPPING && instance_runs(c, i);
+}
+
+const struct instance *slot_first(const struct catalog *c, const struct service *s,
+                                  const struct slot *slot)
+{
+    return first_that(c, s, slot, is_staying);
+}
+
+static bool is_proven(const struct catalog *c, const struct instance *i)
+{
+    return !i->young && instance_healthy(c, i);
+}
+
+bool instance_serves(const struct catalog *c, const struct instance *i)
+{
+    struct slot slot = instance_slot(i);
+    const struct placement *p = catalog_placement(i->service, &slot);
+
+    if (!instance_healthy(c, i) || !p || ulid_is_zero(&p->row.node))
+        return false;
+    const struct instance *placed = catalog_placed(c, p), *proven = NULL;
+
+    if (placed && instance_healthy(c, placed)) {
+        if (placed->young)
+            proven = first_that(c, i->service, &slot, is_proven);
+        return i == (proven ? proven : placed);
+    }
+    return first_that(c, i->service, &slot, instance_healthy) == i;
+}
+
+bool service_kept(const struct catalog *c, const struct service *s)
+{
+    return s->known && service_has_spec(s) && s->row.desired != DESIRED_REMOVED &&
+           !service_is_alias(c, s);
+}
+
+bool service_active(const struct catalog *c, const struct service *s)
+{
+    return s->row.desired == DESIRED_RUNNING && service_kept(c, s);
+}
+
+bool service_holds(const struct catalog *c, const struct service *user, const struct service *s)
+{
+    const struct service_spec *spec = service_needs(c, user, s) ? service_spec(c, user) : NULL;
+
+    for (uint32_t k = 0; spec && k < spec->needs_n; k++) {
+        if (!(spec->foreign_needs >> k & 1) && catalog_find(c, spec->needs[k]) == s)
+            return true;
+    }
+    return false;
+}
+
+bool service_is_placed_on(const struct service *s, const struct ulid *node)
+{
+    struct placement *p;
+
+    TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
+    {
+        if (ulid_equal(&p->row.node, node))
+            return true;
+    }
+    return false;
+}
+
+bool service_every_host(const struct service *s)
+{
+    return s->counted ? s->count.every_host : s->stated.every_host;
+}
+
+uint32_t service_wanted(const struct catalog *c, const struct service *s)
+{
+    uint32_t alive = 0;
+
+    if (!service_active(c, s) || s->job)
+        return 0;
+    if (!service_every_host(s))
+        return s->counted ? s->count.count : s->stated.count;
+    const struct service_spec *spec = service_spec(c, s);
+
+    for (const struct member *m = members_first(c->members); m; m = members_next(c->members, m))
+        alive += node_lives(c, &m->id) && tags_allow(m, spec);
+    return alive;
+}
+
+bool service_wants_slot(const struct catalog *c, const struct service *s, const struct slot *slot)
+{
+    if (!service_active(c, s) || s->job)
+        return false;
+    if (service_every_host(s))
+        return slot->len == SLOT_NODE_LEN;
+    return slot->len == SLOT_ORDINAL_LEN && slot_number(slot) < service_wanted(c, s);
+}
+
+static uint32_t how_many(const struct catalog *c, const struct service *s,
+                         bool (*is)(const struct catalog *, const struct instance *))
+{
+    struct instance *i;
+    uint32_t count = 0;
+
+    INSTANCES_FOREACH (i, service_instances(s))
+        count += is(c, i);
+    return count;
+}
+
+uint32_t service_healthy(const struct catalog *c, const struct service *s)
+{
+    return how_many(c, s, instance_healthy);
+}
+
+uint32_t service_serving(const struct catalog *c, const struct service *s)
+{
+    return how_many(c, s, instance_serves);
+}
+
+uint32_t service_running(const struct catalog *c, const struct service *s)
+{
+    return how_many(c, s, instance_runs);
+}
+
+bool service_works(const struct catalog *c, const struct service *s)
+{
+    const struct service_spec *spec = service_has_spec(s) ? service_spec(c, s) : NULL;
+
+    /* In a stack, not to be restarted is the default, and says nothing about a service. */
+    return spec && !spec->stack.name.len && spec->on_exit != ON_EXIT_RESTART &&
+           spec->check.kind == CHECK_KIND_NONE;
+}
+
+bool service_can_be_lost(const struct catalog *c, const struct service *s)
+{
+    bool sleeps = s->scaled && service_active(c, s) && !service_wanted(c, s);
+
+    return !s->job && !sleeps && !service_works(c, s) && !service_finished(s, /* well= */ true);
+}
+
+bool service_succeeded(const struct service *s)
+{
+    const struct instance *i;
+    bool has = false;
+
+    INSTANCES_FOREACH (i, service_instances(s))
+        has = has || (i->succeeded && ulid_equal(instance_spec(i), &s->row.spec));
+    return has;
+}
+
+bool service_ready(const struct catalog *c, const struct service *s, kith_time now_us,
+                   kith_time *ret_at_us)
+{
+    if (s->job)
+        return service_succeeded(s);
+    uint32_t serving =
+        service_finished(s, /* well= */ true) + (service_works(c, s) ? 0 : service_serving(c, s));
+    kith_time at_us = s->healthy_changed_us + SERVICE_SETTLE;
+
+    if (!serving)
+        return false;
+    if (serving >= service_wanted(c, s) || now_us >= at_us)
+        return true;
+    if (ret_at_us)
+        *ret_at_us = kith_time_min(*ret_at_us, at_us);
+    return false;
+}
+
+bool service_needs(const struct catalog *c, const struct service *from, const struct service *to)
+{
+    return graph_edge_state(c->graph, &from->id, &to->id) == 0;
+}
+
+struct ulid service_applied(const struct service *s)
+{
+    struct service_row row;
+
+    wire_decode_again(&row, &service_row_struct, content_value(s->contents[0]), /* mem= */ NULL);
+    return row.spec;
+}

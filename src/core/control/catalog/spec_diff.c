@@ -1,0 +1,66 @@
+#include "core/control/catalog/spec_diff.h"
+
+#include "core/control/catalog/stopping.h"
+#include "core/control/catalog/versions.h"
+
+/* Whether they agree in every field that declares change = "restart". */
+static bool same_at_start(const struct wire_struct *type, const void *a, const void *b)
+{
+    for (const struct wire_field *f = type->fields; f < type->fields + type->fields_n; f++) {
+        if (f->rule.change != WIRE_CHANGE_RESTART || wire_field_equal(f, a, b))
+            continue;
+        uint32_t count = wire_field_count(f, a);
+
+        if (!f->sub || f->sub == &pair_struct || count != wire_field_count(f, b))
+            return false;
+        for (uint32_t i = 0; i < count; i++) {
+            if (!same_at_start(f->sub, wire_field_item(f, a, i), wire_field_item(f, b, i)))
+                return false;
+        }
+    }
+    return true;
+}
+
+bool spec_same_process(const struct service_spec *a, const struct service_spec *b)
+{
+    struct service_spec one = *a, other = *b;
+
+    one.stop = stopping_policy(a); /* writing out a default is no change */
+    other.stop = stopping_policy(b);
+    return same_at_start(&service_spec_struct, &one, &other) &&
+           (!a->bus.uses || bytes_equal(a->name, b->name)) && /* its bus key is made for the name */
+           (a->partition == PARTITION_QUORUM) == (b->partition == PARTITION_QUORUM);
+}
+
+static bool same_check(const struct check_spec *a, const struct check_spec *b)
+{
+    return a && b ? wire_equal(&check_spec_struct, a, b) : a == b;
+}
+
+bool spec_same_check(const struct service_spec *of, const struct service_spec *with)
+{
+    return same_check(&of->check, &with->check) && same_check(of->liveness, with->liveness);
+}
+
+static bool is_alike(const struct state *state, const struct ulid *service, const struct ulid *one,
+                     const struct ulid *other, bool checks)
+{
+    struct arena mem = {0};
+    const struct service_spec *a = version_spec(state, service, one, &mem);
+    const struct service_spec *b = version_spec(state, service, other, &mem);
+    bool is = a && b && spec_same_process(a, b) && (!checks || spec_same_check(a, b));
+
+    arena_deinit(&mem);
+    return is;
+}
+
+struct ulid version_first_alike(const struct state *state, const struct ulid *service,
+                                const struct ulid *spec, bool checks)
+{
+    struct ulid first = *spec, before;
+
+    while (version_before(state, service, &first, &before) &&
+           is_alike(state, service, &before, spec, checks))
+        first = before;
+    return first;
+}

@@ -1,0 +1,35 @@
+#include "core/control/catalog/stopping.h"
+
+#include "core/control/catalog/specs.h"
+
+#define SIGNAL_TERM 15
+
+struct stop_policy stopping_policy(const struct service_spec *spec)
+{
+    struct stop_policy stop = spec->stop;
+
+    if (!stop.signal)
+        stop.signal = SIGNAL_TERM;
+    if (!stop.grace_ms)
+        stop.grace_ms = STOPPING_GRACE / KITH_MS;
+    if (!stop.after_ms)
+        stop.after_ms = STOPPING_AFTER / KITH_MS;
+    else if (stop.after_ms == UINT32_MAX)
+        stop.after_ms = 0;
+    return stop;
+}
+
+const struct instance *stopping_find(const struct catalog *c, const struct service *s,
+                                     const struct slot *slot)
+{
+    struct sorted_list_place at = instances_of_slot(service_instances(s), slot);
+    const struct instance *i;
+
+    for (; (i = sorted_list_at(service_instances(s), at)) != NULL && instance_is_of(i, slot);
+         at = sorted_list_next(service_instances(s), at)) {
+        if (i->state == INSTANCE_STATE_STOPPING && !i->given_up &&
+            ulid_equal(instance_spec(i), &s->row.spec) && node_lives(c, instance_node(i)))
+            return i;
+    }
+    return NULL;
+}

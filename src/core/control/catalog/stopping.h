@@ -1,0 +1,20 @@
+#ifndef KITH_CONTROL_STOPPING_H
+#define KITH_CONTROL_STOPPING_H
+/*
+ * How an instance is stopped. If other instances of its service are serving, it is first removed from lookups, and its
+ * process is signalled only `stop.after` later. If it is wanted again before then, it continues undisturbed.
+ */
+#include "core/control/catalog/service_status.h"
+#include "lib/base/time.h"
+
+#define STOPPING_GRACE (10 * KITH_SEC) /* where the specification says nothing */
+#define STOPPING_AFTER (1 * KITH_SEC)  /* likewise */
+
+/* As the specification says, or by the defaults. */
+struct stop_policy stopping_policy(const struct service_spec *spec);
+
+/* One of this slot that is ending, and runs what the service is to run. NULL: none. */
+const struct instance *stopping_find(const struct catalog *c, const struct service *s,
+                                     const struct slot *slot);
+
+#endif

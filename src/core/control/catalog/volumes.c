@@ -1,0 +1,237 @@
+#include "core/control/catalog/volumes.h"
+
+#include "core/control/catalog/backup_rows.h"
+#include "core/control/catalog/catalog.h"
+#include "core/wire/gen/batch.h"
+
+void volumes_deinit(struct volumes *all)
+{
+    arena_deinit(&all->mem);
+}
+
+static bool is_used_directory(const struct volume *v)
+{
+    return v->state != VOLUME_STATE_REMOVING && volume_directory_is_current(v->name);
+}
+
+static void index_directories(struct volumes *all)
+{
+    uint32_t n = 0;
+
+    for (uint32_t k = 0; k < all->count; k++)
+        n += is_used_directory(&all->items[k]);
+    struct mount_spec *mounts = arena_array(&all->mem, n + 1, sizeof(*mounts));
+
+    all->directories = mounts;
+    for (uint32_t k = 0; k < all->count; k++) {
+        if (is_used_directory(&all->items[k]))
+            mounts[all->directories_n++] =
+                (struct mount_spec){.kind = MOUNT_KIND_VOLUME, .volume = all->items[k].name};
+    }
+}
+
+bool volumes_load(struct volumes *all, const struct state *state)
+{
+    const struct row *row = state_get(state, TABLE_ID_DECISION, bytes_str(VOLUMES_KEY));
+    struct decision_row decision;
+    struct arena mem = {0};
+    struct wire_error err;
+
+    if (!row || decision_row_decode(&decision, arena_bytes(&mem, row->value), &mem, &err) != 0) {
+        arena_deinit(&mem);
+        return false;
+    }
+    volumes_deinit(all);
+    *all = (struct volumes){.number = decision.number,
+                            .items = decision.volumes,
+                            .count = decision.volumes_n,
+                            .mem = mem};
+    for (uint32_t k = 0; k < all->count; k++)
+        all->pooled += volume_is_pooled(&all->items[k]) || volume_is_converting(&all->items[k]);
+    index_directories(all);
+    return true;
+}
+
+const struct volume *volumes_find(const struct volumes *all, struct bytes name)
+{
+    for (uint32_t k = 0; k < all->count; k++) {
+        if (all->items[k].state != VOLUME_STATE_REMOVING && bytes_equal(all->items[k].name, name))
+            return &all->items[k];
+    }
+    return NULL;
+}
+
+const struct volume *volumes_get(const struct volumes *all, const struct ulid *id)
+{
+    for (uint32_t k = 0; k < all->count; k++) {
+        if (ulid_equal(&all->items[k].id, id))
+            return &all->items[k];
+    }
+    return NULL;
+}
+
+bool volume_is_left_on(const struct volume *v, const struct ulid *node)
+{
+    for (uint32_t k = 0; k < v->leftovers_n; k++) {
+        if (ulid_equal(&v->leftovers[k], node))
+            return true;
+    }
+    return false;
+}
+
+const struct mount_spec *volumes_next_mount(const struct service_spec *spec,
+                                            const struct mount_spec *after)
+{
+    if (!spec || !spec->container.mounts_n)
+        return NULL;
+    const struct mount_spec *end = spec->container.mounts + spec->container.mounts_n;
+
+    for (const struct mount_spec *m = after ? after + 1 : spec->container.mounts; m < end; m++) {
+        if (m->kind == MOUNT_KIND_VOLUME)
+            return m;
+    }
+    return NULL;
+}
+
+static bool is_directory_of(const struct service_spec *spec, struct bytes name)
+{
+    return spec && volume_directory_is_current(name) &&
+           bytes_equal(volume_directory_service(name), spec_data_dir(spec));
+}
+
+static const struct mount_spec *directory_mount(const struct volumes *all,
+                                                const struct service_spec *spec)
+{
+    for (uint32_t k = 0; k < all->directories_n; k++) {
+        if (is_directory_of(spec, all->directories[k].volume))
+            return &all->directories[k];
+    }
+    return NULL;
+}
+
+const struct mount_spec *volumes_next_use(const struct volumes *all,
+                                          const struct service_spec *spec,
+                                          const struct mount_spec *after)
+{
+    const struct mount_spec *directory = after ? NULL : directory_mount(all, spec);
+
+    if (directory)
+        return directory;
+    return volumes_next_mount(spec, after && !volume_is_directory(after->volume) ? after : NULL);
+}
+
+bool spec_pools_directory(const struct service_spec *spec)
+{
+    return spec && spec->copies && backup_has_directory(spec);
+}
+
+struct bytes volume_directory_name(struct bytes folder, struct arena *mem)
+{
+    return bytes_str(arena_printf(mem, BYTES_FMT "/" VOLUME_DIRECTORY_SLOT, BYTES_ARG(folder)));
+}
+
+const struct volume *volumes_directory_of(const struct volumes *all,
+                                          const struct service_spec *spec)
+{
+    const struct mount_spec *m = directory_mount(all, spec);
+
+    return m ? volumes_find(all, m->volume) : NULL;
+}
+
+bool spec_mounts_volume(const struct service_spec *spec, struct bytes name)
+{
+    if (is_directory_of(spec, name))
+        return true;
+    VOLUME_MOUNTS_FOREACH (m, spec) {
+        if (bytes_equal(m->volume, name))
+            return true;
+    }
+    return false;
+}
+
+static void add_name(struct volume_group *group, struct bytes name)
+{
+    for (uint32_t k = 0; k < group->names_n; k++) {
+        if (bytes_equal(group->names[k], name))
+            return;
+    }
+    group->names[group->names_n++] = name;
+}
+
+static bool has_set(const struct volume *v, const struct ulid *set)
+{
+    return !ulid_is_zero(set) && ((volume_is_pooled(v) && ulid_equal(&v->pool.set, set)) ||
+                                  (volume_is_converting(v) && ulid_equal(&v->next_set, set)));
+}
+
+/* With those that are about to join it, so that the set does not move meanwhile. */
+static void add_copy_set(struct volume_group *group, const struct volumes *all, struct bytes name)
+{
+    const struct volume *v = all->pooled ? volumes_find(all, name) : NULL;
+
+    for (uint32_t k = 0; v && k < all->count; k++) {
+        if (has_set(&all->items[k], &v->pool.set) || has_set(&all->items[k], &v->next_set))
+            add_name(group, all->items[k].name);
+    }
+}
+
+struct volume_group volumes_group(const struct catalog *c, struct bytes name, struct arena *mem)
+{
+    struct user {
+        const struct service *service;
+        const struct service_spec *spec;
+        bool tied;
+    } *users = arena_array(mem, c->known + 1, sizeof(*users));
+    uint32_t users_n = 0, mounts_n = 1 + c->volumes.pooled;
+    const struct service *s;
+
+    SERVICES_FOREACH(s, c)
+    {
+        const struct service_spec *spec =
+            s->known && s->row.desired != DESIRED_REMOVED ? service_spec(c, s) : NULL;
+
+        if (spec_uses_volumes(&c->volumes, spec)) {
+            users[users_n++] = (struct user){s, spec, false};
+            mounts_n += spec->container.mounts_n + 1;
+        }
+    }
+    struct volume_group group = {.services =
+                                     arena_array(mem, users_n + 1, sizeof(const struct service *)),
+                                 .names = arena_array(mem, mounts_n, sizeof(struct bytes))};
+
+    add_name(&group, name);
+    for (uint32_t next = 0; next < group.names_n; next++) {
+        add_copy_set(&group, &c->volumes, group.names[next]);
+        for (struct user *u = users; u < users + users_n; u++) {
+            if (u->tied || !spec_mounts_volume(u->spec, group.names[next]))
+                continue;
+            u->tied = true;
+            VOLUME_USES_FOREACH (m, &c->volumes, u->spec)
+                add_name(&group, m->volume);
+        }
+    }
+    for (const struct user *u = users; u < users + users_n; u++) {
+        if (u->tied)
+            group.services[group.services_n++] = u->service;
+    }
+    return group;
+}
+
+const struct volume *volumes_anchor(const struct catalog *c, const struct service_spec *spec)
+{
+    const struct volume *found = NULL;
+    struct arena mem = {0};
+
+    VOLUME_USES_FOREACH (m, &c->volumes, spec) {
+        if (!found)
+            found = volumes_find(&c->volumes, m->volume);
+    }
+    if (found || !c->volumes.count || !spec_has_volumes(spec))
+        return found;
+    struct volume_group group = volumes_group(c, volumes_next_mount(spec, NULL)->volume, &mem);
+
+    for (uint32_t k = 0; !found && k < group.names_n; k++)
+        found = volumes_find(&c->volumes, group.names[k]);
+    arena_deinit(&mem);
+    return found;
+}

@@ -1,0 +1,156 @@
+#include "core/control/catalog/voters.h"
+
+#include "core/control/catalog/catalog.h"
+#include "core/control/catalog/service_status.h"
+#include "lib/base/plant.h"
+
+#include <string.h>
+
+void voters_row(struct voters *v, const struct row *row)
+{
+    struct arena mem = {0};
+    struct voters_row says;
+    struct wire_error err;
+
+    if (row->table == TABLE_ID_VOTERS && bytes_equal_str(row->key, VOTERS_KEY) &&
+        !voters_row_decode(&says, row->value, &mem, &err)) {
+        v->stamp = row->version.minor;
+        v->number = says.number;
+        v->n = says.voters_n;
+        memcpy(v->list, says.voters, says.voters_n * sizeof(*v->list));
+        memset(v->scores, 0, sizeof(v->scores));
+    }
+    arena_deinit(&mem);
+}
+
+uint32_t voters_find(const struct voters *v, const struct ulid *node)
+{
+    uint32_t i = 0;
+
+    while (i < v->n && !ulid_equal(&v->list[i].node, node))
+        i++;
+    return i;
+}
+
+enum first_start_stage voters_stage(const struct catalog *c)
+{
+    return c->voters.first_start && !c->voters.stamp ? c->voters.first_start->stage
+                                                     : FIRST_START_OVER;
+}
+
+bool voters_have(const struct catalog *c, const struct ulid *node)
+{
+    const struct member *m = members_get(c->members, node);
+    uint32_t at = voters_find(&c->voters, node);
+
+    if (c->voters.stamp)
+        return at < c->voters.n && votes_can_cast(&c->voters.list[at], m);
+    return m && m->row &&
+           (ulid_equal(node, &c->self) ||
+            (!m->forgotten && (m->state == MEMBER_STATE_ALIVE || m->state == MEMBER_STATE_DEAD)));
+}
+
+/* ---- all of them ---- */
+
+static bool has_left(const struct catalog *c, const struct ulid *node)
+{
+    const struct member *m = members_get(c->members, node);
+
+    return m && m->state == MEMBER_STATE_LEFT && !ulid_equal(node, &c->self);
+}
+
+/* Every listed voter counts towards the size of a majority, whatever became of it. *at is 0 at first. */
+static const struct ulid *next_of_set(const struct catalog *c, uint32_t *at)
+{
+    while (PLANTED(PLANT_LEAVER_UNCOUNTED) && *at < c->voters.n &&
+           has_left(c, &c->voters.list[*at].node))
+        ++*at;
+    return *at < c->voters.n ? &c->voters.list[(*at)++].node : NULL;
+}
+
+static const struct ulid *next_of_all(const struct catalog *c, const struct member **m)
+{
+    do
+        *m = *m ? members_next(c->members, *m) : members_first(c->members);
+    while (*m && !voters_have(c, &(*m)->id));
+    return *m ? &(*m)->id : NULL;
+}
+
+struct voter_walk {
+    uint32_t at;
+    const struct member *member;
+};
+
+static const struct ulid *next(const struct catalog *c, struct voter_walk *w)
+{
+    return c->voters.stamp ? next_of_set(c, &w->at) : next_of_all(c, &w->member);
+}
+
+static bool is_there(const struct catalog *c, const struct ulid *node)
+{
+    return node_lives(c, node) && voters_have(c, node);
+}
+
+struct quorum quorum_of(const struct catalog *c)
+{
+    struct voter_walk w = {0};
+    struct quorum q = {.waits = voters_stage(c) != FIRST_START_OVER};
+    const struct ulid *node;
+
+    while ((node = next(c, &w)) != NULL) {
+        q.known++;
+        q.alive += is_there(c, node);
+    }
+    return q;
+}
+
+/* -- for people -- */
+
+#define NAMED_MAX 8u /* of each; that there are more shows by their number */
+
+static void say_those(struct buf *out, const struct catalog *c, bool live, const char *before)
+{
+    struct voter_walk w = {0};
+    const struct ulid *node;
+    uint32_t n = 0;
+
+    while ((node = next(c, &w)) != NULL) {
+        if (is_there(c, node) != live || ++n > NAMED_MAX)
+            continue;
+        buf_printf(out, "%s" BYTES_FMT, n == 1 ? before : ", ", BYTES_ARG(node_called(c, node)));
+        if (!live && node_lives(c, node))
+            buf_str(out, " (back, but without its vote)");
+    }
+    if (n > NAMED_MAX)
+        buf_printf(out, " and %u more", n - NAMED_MAX);
+}
+
+static void say_first_start(struct buf *out, const struct first_start *f)
+{
+    buf_str(out, "this host started empty and has no voter set yet");
+    if (f->silent.len)
+        buf_printf(out, ": it waits for its seeds " BYTES_FMT, BYTES_ARG(buf_bytes(&f->silent)));
+}
+
+const char *quorum_say(struct arena *mem, const struct catalog *c, const char *before,
+                       const char *after)
+{
+    struct quorum q = quorum_of(c);
+    struct buf text = {0};
+
+    if (!q.known) {
+        buf_str(&text, "this host has not joined its cluster yet");
+    } else if (q.waits) {
+        say_first_start(&text, c->voters.first_start);
+    } else {
+        buf_printf(&text, "%u of %u voters are alive", q.alive, q.known);
+        say_those(&text, c, /* live= */ true, ": ");
+        say_those(&text, c, /* live= */ false, "; unreachable: ");
+    }
+    if (q.known && !quorum_lives(q))
+        buf_str(&text, " (if hosts are permanently lost, see `kith voters reset`)");
+    const char *ret = arena_printf(mem, "%s%s%s", before, buf_cstr(&text), after);
+
+    buf_deinit(&text);
+    return ret;
+}

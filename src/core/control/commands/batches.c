@@ -1,0 +1,318 @@
+#include "core/control/commands/batches.h"
+
+#include "core/control/commands/command_history.h"
+#include "core/control/commands/desire.h"
+#include "core/control/commands/dry_run.h"
+#include "core/control/commands/spec_claims.h"
+#include "core/control/common/reply.h"
+#include "core/control/control_internal.h"
+#include "core/control/network/confining.h"
+#include "core/wire/text.h"
+#include "lib/base/name_index.h"
+
+bool batch_read(const struct state *state, const struct ulid *id, struct batch_row *ret,
+                struct arena *mem)
+{
+    struct wire_error err;
+    struct row row;
+
+    return state_look(state, TABLE_ID_BATCH, ulid_bytes(id), &row) &&
+           !batch_row_decode(ret, row.value, mem, &err);
+}
+
+uint32_t batch_find(const struct submit_batch *batch, struct bytes name)
+{
+    uint32_t k = 0;
+
+    while (k < batch->steps_n && !bytes_equal(batch->steps[k].name, name))
+        k++;
+    return k;
+}
+
+const char *batch_step_name(const struct submit_batch *batch, uint32_t k, struct arena *mem)
+{
+    const struct batch_step *step = &batch->steps[k];
+    const struct change *change = step->change;
+    struct bytes of = change          ? change->service.len ? change->service : change->node
+                      : step->specs_n ? step->specs[0].name
+                                      : (struct bytes){0};
+    const char *what =
+        arena_printf(mem, "%s%s" BYTES_FMT, change ? command_kind_name(change->kind) : "apply",
+                     of.len ? " " : "", BYTES_ARG(of));
+
+    if (step->name.len)
+        return arena_printf(mem, BYTES_FMT " (%s)", BYTES_ARG(step->name), what);
+    return batch->steps_n == 1 ? what : arena_printf(mem, "command %u (%s)", k + 1, what);
+}
+
+int64_t batch_deadline_ms(const struct batch_row *row, uint32_t k)
+{
+    uint64_t all = row->batch.deadline_ms ? row->batch.deadline_ms : BATCH_DEADLINE / KITH_MS;
+    uint64_t own = row->batch.steps[k].deadline_ms;
+
+    return row->at_ms + (int64_t)(own ? own : all);
+}
+
+/* ---- whether it makes sense ---- */
+
+static bool can_wait(const struct change *change)
+{
+    switch (change->kind) {
+    case COMMAND_KIND_SCALE:
+    case COMMAND_KIND_STOP:
+    case COMMAND_KIND_START:
+    case COMMAND_KIND_RESTART:
+    case COMMAND_KIND_RM:
+    case COMMAND_KIND_ROLLBACK:
+    case COMMAND_KIND_RENAME:
+    case COMMAND_KIND_DRAIN:
+    case COMMAND_KIND_UNDRAIN:
+        return !change->slot.len;
+    default:
+        return change->kind == COMMAND_KIND_UNDO && !ulid_is_zero(&change->command);
+    }
+}
+
+/* What is wrong with a step; NULL: nothing. Adds its name to those of the earlier steps. */
+static const char *fault_of(const struct submit_batch *batch, uint32_t k,
+                            struct name_index *earlier, struct arena *mem)
+{
+    const struct batch_step *step = &batch->steps[k];
+
+    if (!step->change == !step->specs_n)
+        return "it must be either an apply or a change";
+    if (step->change && !can_wait(step->change))
+        return "a batch can contain only apply, scale, start, stop, restart, rollback, rename and rm of whole services, drain, undrain and undo";
+    if (step->expects && (step->change ? !step->change->service.len : step->specs_n != 1))
+        return "only a command for a single service can expect a version";
+    if (step->deadline_ms > BATCH_DEADLINE_MAX / KITH_MS ||
+        batch->deadline_ms > BATCH_DEADLINE_MAX / KITH_MS)
+        return "a deadline is at most 7 days away";
+    for (uint32_t j = 0; j < step->after_n; j++) {
+        if (!name_index_find(earlier, step->after[j]))
+            return arena_printf(mem,
+                                "it comes after " BYTES_FMT ", which is not an earlier command",
+                                BYTES_ARG(step->after[j]));
+    }
+    if (step->name.len && name_index_add(earlier, step->name, step, mem))
+        return "another command has this name";
+    for (uint32_t j = 0; j < step->depends_n; j++) {
+        if (ulid_equal(&step->depends[j], &batch->id))
+            return "it depends on its own batch";
+    }
+    return NULL;
+}
+
+static bool vet(struct draft *r, const struct submit_batch *batch)
+{
+    struct name_index earlier = {0};
+    struct row row = {0};
+    uint32_t open = 0;
+
+    while (state_walk(r->turn->state, TABLE_ID_BATCH, &row))
+        open++;
+    if (members_feature(r->control->context.catalog.members) < FEATURE_BATCHES)
+        buf_str(&r->text, "some hosts run an earlier version: upgrade them first");
+    else if (!batch->steps_n)
+        buf_str(&r->text, "the batch has no commands");
+    else if (r->in->payload.len > BATCH_BYTES_MAX)
+        buf_printf(&r->text, "it is over %u KiB: split it", BATCH_BYTES_MAX / 1024);
+    else if (open >= BATCHES_MAX)
+        buf_printf(&r->text, "%u batches are still in progress: wait for one to finish", open);
+    for (uint32_t k = 0; k < batch->steps_n && !r->text.len; k++) {
+        const char *fault = fault_of(batch, k, &earlier, &r->mem);
+
+        if (fault)
+            buf_printf(&r->text, "%s: %s", batch_step_name(batch, k, &r->mem), fault);
+    }
+    return !r->text.len;
+}
+
+/* ---- names become ULIDs ---- */
+
+/* An earlier step may give the name to another service. */
+static bool is_contested(const struct submit_batch *batch, uint32_t k, struct bytes name)
+{
+    for (uint32_t j = 0; j < k; j++) {
+        const struct change *c = batch->steps[j].change;
+
+        if (c && c->kind == COMMAND_KIND_RENAME &&
+            (bytes_equal(c->service, name) || bytes_equal(c->name, name)))
+            return true;
+    }
+    return false;
+}
+
+const struct service *batch_service(const struct catalog *c, const struct submit_batch *batch,
+                                    uint32_t k)
+{
+    const struct change *change = batch->steps[k].change;
+
+    return change && !is_contested(batch, k, change->service) ? catalog_named(c, change->service)
+                                                              : NULL;
+}
+
+static void bind_names(struct draft *r, struct submit_batch *batch)
+{
+    struct batch_step *steps = arena_array(&r->mem, batch->steps_n, sizeof(*steps));
+    struct spec_claims claiming = {.catalog = &r->control->context.catalog,
+                                   .turn = r->turn,
+                                   .who = r->in->rights,
+                                   .mem = &r->mem};
+
+    for (uint32_t k = 0; k < batch->steps_n; k++) {
+        const struct service *s = batch_service(&r->control->context.catalog, batch, k);
+
+        steps[k] = batch->steps[k];
+        steps[k].specs = confining_apply(&r->control->context.catalog, r->turn, r->in,
+                                         steps[k].specs, steps[k].specs_n, &r->mem);
+        steps[k].specs = spec_claims_apply(&claiming, steps[k].specs, steps[k].specs_n);
+        steps[k].service = s ? s->id : (struct ulid){0};
+    }
+    batch->steps = steps;
+}
+
+/* ---- all or nothing ---- */
+
+/* A command outside of the batch that one of it depends on, and that is not done; NULL: none. */
+static const struct ulid *awaited(struct draft *r, const struct submit_batch *batch,
+                                  bool *ret_known)
+{
+    for (uint32_t k = 0; k < batch->steps_n; k++) {
+        for (uint32_t j = 0; j < batch->steps[k].depends_n; j++) {
+            struct arena mem = {0};
+            struct command_info info;
+
+            *ret_known = command_look(&r->control->context, r->turn->state,
+                                      &batch->steps[k].depends[j], &info, &mem);
+            arena_deinit(&mem);
+            if (!*ret_known || info.state != COMMAND_STATE_DONE)
+                return &batch->steps[k].depends[j];
+        }
+    }
+    return NULL;
+}
+
+/* Later steps find those gone that a step removes. */
+static void finish_removals(struct dry_run *play, const struct command_row *step)
+{
+    struct draft r = {.control = play->control, .turn = &play->turn};
+
+    for (uint32_t k = 0; k < step->services_n; k++) {
+        const struct service *s = catalog_get(&play->control->context.catalog, &step->services[k]);
+
+        if (s && s->known && s->row.desired == DESIRED_REMOVED)
+            desire_remove_now(&r, s);
+    }
+    draft_deinit(&r);
+}
+
+static bool rehearse_step(struct draft *r, struct dry_run *play, const struct batch_row *row,
+                          uint32_t k)
+{
+    struct ulid id = draft_derive(&r->id, DERIVED_STEP, k);
+    const char *name = batch_step_name(&row->batch, k, &r->mem);
+    struct command_row step;
+    struct bytes text;
+
+    if (!dry_run_step(play, row, k, &text) ||
+        !command_read(play->turn.state, &id, &step, &r->mem)) {
+        buf_printf(&r->text, "nothing was done, since %s would be refused: " BYTES_FMT, name,
+                   BYTES_ARG(text));
+        return false;
+    }
+    if (step.lasting.len && row->batch.steps_n > 1) {
+        buf_printf(&r->text,
+                   "nothing was done, since %s could not be undone (" BYTES_FMT
+                   "): give the batch `on_failure: stop`",
+                   name, BYTES_ARG(step.lasting));
+        return false;
+    }
+    finish_removals(play, &step);
+    return true;
+}
+
+static bool rehearse(struct draft *r, const struct batch_row *row)
+{
+    struct dry_run play;
+    uint32_t k = 0;
+
+    dry_run_init(&play, &r->control->context, r->turn);
+    while (k < row->batch.steps_n && rehearse_step(r, &play, row, k))
+        k++;
+    dry_run_deinit(&play);
+    return k == row->batch.steps_n;
+}
+
+/* ---- recorded ---- */
+
+static void record(struct draft *r, const struct batch_row *row)
+{
+    struct buf value = {0};
+
+    batch_row_encode(&value, row);
+    (void)state_put(r->turn->state, TABLE_ID_BATCH, ulid_bytes(&r->id), buf_bytes(&value),
+                    /* major= */ 0, /* expires_ms= */ 0);
+    buf_deinit(&value);
+    r->steps = row->batch.steps_n;
+    buf_printf(&r->text, "batch %s is accepted, with %u command%s", ulid_text(&r->id).s, r->steps,
+               r->steps == 1 ? "" : "s");
+}
+
+static void take(struct draft *r, const struct submit_batch *batch)
+{
+    struct batch_row row = {.batch = *batch,
+                            .author_kind = r->in->who.kind,
+                            .author = wire_text_clip(r->in->who.name, BATCH_ROW_AUTHOR_MAX),
+                            .at_ms = r->turn->wall_us / KITH_MS,
+                            .trace = r->trace};
+    bool known = true;
+
+    row.batch.id = r->id;
+    if (!vet(r, &row.batch)) { /* not recorded: an earlier version could not read that */
+        turn_fail(r->turn, r->in, FAIL_CODE_REJECTED, "%s", buf_cstr(&r->text));
+        return;
+    }
+    bind_names(r, &row.batch);
+    const struct ulid *other = awaited(r, batch, &known);
+
+    /* What is yet to come may bring about what the steps need. */
+    if (batch->on_failure == ON_FAILURE_UNDO && !other && !rehearse(r, &row)) {
+        draft_reject(r, (struct bytes){0});
+        return;
+    }
+    record(r, &row);
+    if (other && !known)
+        buf_printf(&r->text, "; warning: it waits for the command %s, which is not known here",
+                   ulid_text(other).s);
+    draft_accept(r);
+}
+
+void batch_submit(struct control *c, struct turn *t, const struct incoming *in)
+{
+    struct arena mem = {0};
+    struct submit_batch batch;
+    struct wire_error err;
+    struct draft r;
+
+    if (submit_batch_decode(&batch, in->payload, &mem, &err)) {
+        reply_bad(t, in, &err);
+        arena_deinit(&mem);
+        return;
+    }
+    draft_begin(&r, c, t, in, &batch.id, COMMAND_KIND_BATCH, &batch.ack, /* max= */ 0);
+    r.terms.cause = batch.cause;
+    if (batch.name.len)
+        draft_arg(&r, "name", batch.name);
+    draft_arg(&r, "on_failure", bytes_str(on_failure_name(batch.on_failure)));
+    if (!draft_is_open(&r))
+        ; /* and it was answered */
+    else if (!quorum_lives(quorum_of(&c->context.catalog)))
+        turn_fail(t, in, FAIL_CODE_NO_MAJORITY, "%s",
+                  quorum_say(&mem, &c->context.catalog,
+                             "a command with conditions needs a majority of the voters: ", ""));
+    else
+        take(&r, &batch);
+    draft_deinit(&r);
+    arena_deinit(&mem);
+}

@@ -1,0 +1,35 @@
+#ifndef KITH_CONTROL_BATCHES_H
+#define KITH_CONTROL_BATCHES_H
+/*
+ * Batches: commands that depend on others, expect a version of their service, or have a deadline. A single command with
+ * such conditions is a batch of one.
+ *
+ * The host that receives a batch validates it and records it, as a command and as a row of table batch. The executor
+ * runs it (executor.h). Each step is a separate command, with the batch as its cause and an id derived from the
+ * batch's. An all-or-nothing batch gets a dry run first, and is refused as a whole if any step would be.
+ */
+#include "core/control/commands/command.h"
+#include "core/wire/gen/batch.h"
+
+#define BATCHES_MAX        32u    /* that are not over */
+#define BATCH_BYTES_MAX    98304u /* of one, encoded */
+#define BATCH_DEADLINE     (1 * KITH_HOUR)
+#define BATCH_DEADLINE_MAX (7 * 24 * KITH_HOUR)
+
+/* Message submit_batch. */
+void batch_submit(struct control *c, struct turn *t, const struct incoming *in);
+
+/* One that is not over; in mem. False: there is none. */
+bool batch_read(const struct state *state, const struct ulid *id, struct batch_row *ret,
+                struct arena *mem);
+/* The step of this name; steps_n: there is none. */
+uint32_t batch_find(const struct submit_batch *batch, struct bytes name);
+/* For people: its name, or its number and what it does. In mem. */
+const char *batch_step_name(const struct submit_batch *batch, uint32_t k, struct arena *mem);
+/* The service that a step is bound to when the batch is submitted. NULL: its name is looked up when the step runs. */
+const struct service *batch_service(const struct catalog *c, const struct submit_batch *batch,
+                                    uint32_t k);
+/* When it has to be done, by the wall clock. */
+int64_t batch_deadline_ms(const struct batch_row *row, uint32_t k);
+
+#endif

@@ -1,0 +1,509 @@
+#include "core/control/commands/command.h"
+
+#include "core/control/commands/deploy.h"
+#include "core/control/commands/desire.h"
+#include "core/control/commands/rename.h"
+#include "core/control/commands/resize.h"
+#include "core/control/commands/restart_instance.h"
+#include "core/control/commands/revert.h"
+#include "core/control/commands/revise.h"
+#include "core/control/commands/spec_claims.h"
+#include "core/control/commands/stale.h"
+#include "core/control/commands/stay.h"
+#include "core/control/commands/undo.h"
+#include "core/control/commands/validate.h"
+#include "core/control/common/reply.h"
+#include "core/control/control_internal.h"
+#include "core/control/network/confining.h"
+#include "core/control/services/edges.h"
+#include "core/control/services/references.h"
+#include "core/wire/image_reference.h"
+
+#define HALT_KEY     "halt"
+#define WARNINGS_MAX 4u /* in the answer to an apply: `kith refs` has all */
+
+/* -- apply -- */
+
+/* A file that is applied again leaves alone what was decided by the service's work. */
+static uint32_t count_of(const struct service *s, const struct service_spec *spec)
+{
+    uint32_t is = s->counted ? s->count.count : spec->count;
+
+    if (!spec->scale.max)
+        return spec->count;
+    return is < spec->scale.min ? spec->scale.min : is > spec->scale.max ? spec->scale.max : is;
+}
+
+static void change_spec(struct draft *r, const struct service *s, const struct service_spec *asked,
+                        const struct ulid *spec_id)
+{
+    const struct service_spec *is = service_spec(&r->control->context.catalog, s);
+    struct service_spec sized = revise_kept(r, s, asked), *spec = &sized;
+    uint32_t count = count_of(s, spec);
+    bool counted = s->counted && s->count.count == count && s->count.every_host == spec->every_host;
+    bool same = is && revise_same(is, spec);
+    struct ulid id = s->id, applied = service_applied(s);
+    struct service_row row = s->row;
+
+    draft_say(r, same && counted ? "unchanged" : "changed", spec->name);
+    if (!counted)
+        draft_put_count(r, &id, count, spec->every_host);
+    row.name = spec->name;
+    if (!same)
+        revise(r, s, spec, spec_id);
+    else if (!ulid_equal(&applied,
+                         &row.spec)) /* it runs since the one that was applied after it is bad */
+        draft_put_service(r, &id, &row);
+}
+
+static void apply_all(struct draft *r, const struct apply *request)
+{
+    for (uint32_t k = 0; k < request->specs_n; k++) {
+        const struct service_spec *spec = &request->specs[k];
+        struct ulid spec_id = draft_derive(&r->id, DERIVED_SPEC, k);
+        struct service *s = catalog_named(&r->control->context.catalog, spec->name);
+
+        if (s)
+            change_spec(r, s, spec, &spec_id);
+        else
+            desire_create(r, spec, &r->services[k], &spec_id, DESIRED_RUNNING);
+    }
+}
+
+/* False: one of the names cannot be had here, which r->text says. */
+static bool may_have_names(struct draft *r, const struct apply *request)
+{
+    for (uint32_t k = 0; k < request->specs_n; k++) {
+        if (draft_elsewhere(r, request->specs[k].name) ||
+            !rename_is_free(r, request->specs[k].name, /* taker= */ NULL))
+            return false;
+    }
+    return true;
+}
+
+/* True: there was something to say. */
+static bool warn_of(struct draft *r, const struct service_spec *spec, const struct reference *ref)
+{
+    const struct catalog *c = &r->control->context.catalog;
+    const struct service *to = catalog_find(c, ref->name);
+
+    if (to ? bytes_equal(to->row.name, ref->name) ||
+                 !validate_may(r->in->rights, ACCESS_RIGHT_SEE, to->row.name)
+           : ref->optional)
+        return false;
+    buf_printf(&r->text, "; warning: " BYTES_FMT " has " BYTES_FMT " under `%s:`, which ",
+               BYTES_ARG(spec->name), BYTES_ARG(ref->name), ref->key);
+    if (to) {
+        buf_printf(&r->text, "was renamed to " BYTES_FMT, BYTES_ARG(to->row.name));
+        return true;
+    }
+    struct bytes near = references_nearest(c, ref->name, &r->mem);
+
+    buf_str(&r->text, "does not exist yet");
+    if (near.len && !bytes_equal(near, spec->name) &&
+        validate_may(r->in->rights, ACCESS_RIGHT_SEE, near))
+        buf_printf(&r->text, " (did you mean " BYTES_FMT "?)", BYTES_ARG(near));
+    return true;
+}
+
+/* True: there was something to say. */
+static bool warn_of_held(struct draft *r, const struct service *s, struct edge_view e)
+{
+    if (!e.held)
+        return false;
+    buf_printf(&r->text, "; warning: the dependency of " BYTES_FMT " on " BYTES_FMT " is ignored: ",
+               BYTES_ARG(s->row.name), BYTES_ARG(e.name));
+    edges_tell_held(&r->text, &r->control->context.catalog, s, e.to);
+    return true;
+}
+
+static void warn_of_references(struct draft *r, const struct apply *request)
+{
+    const struct catalog *c = &r->control->context.catalog;
+    uint32_t warnings = 0;
+    struct reference ref;
+
+    for (uint32_t k = 0; k < request->specs_n; k++) {
+        const struct service_spec *spec = &request->specs[k];
+        const struct service *s = catalog_named(c, spec->name);
+        uint32_t at = 0;
+
+        while (warnings < WARNINGS_MAX && references_next(spec, &at, &ref))
+            warnings += warn_of(r, spec, &ref);
+        for (uint32_t j = 0; s && warnings < WARNINGS_MAX && j < spec->needs_n; j++)
+            warnings += warn_of_held(r, s, edges_at(c, s, spec, j));
+    }
+}
+
+static void carry_out_apply(struct draft *r, const struct apply *request)
+{
+    struct validate_error why = {0};
+    struct deploy d = {0};
+
+    if (may_have_names(r, request) &&
+        deploy_prepare(&d, &r->control->context, r->turn, r->in->rights, request, r->services,
+                       &r->mem, &why) &&
+        deploy_write_stacks(r, &d, &why)) {
+        apply_all(r, &d.request);
+        deploy_finish(r, &d);
+        warn_of_references(r, request);
+        draft_accept(r);
+    } else {
+        if (why.service.len)
+            buf_printf(&r->text, BYTES_FMT ": ", BYTES_ARG(why.service));
+        buf_append(&r->text, why.text.data, why.text.len);
+        r->services_n = 0; /* those it would have made are not there */
+        draft_reject(r, why.service);
+    }
+    deploy_deinit(&d);
+    buf_deinit(&why.text);
+}
+
+static void set_terms(struct draft *r, const struct command_terms *terms, const struct ulid *cause)
+{
+    r->terms = *terms;
+    if (ulid_is_zero(&terms->cause))
+        r->terms.cause = *cause;
+    if (terms->step.len)
+        draft_arg(r, "step", terms->step);
+}
+
+void command_take_apply(struct control *c, struct turn *t, const struct incoming *in,
+                        const struct apply *request, const struct command_terms *terms)
+{
+    struct draft r;
+
+    draft_begin(&r, c, t, in, &request->id, COMMAND_KIND_APPLY, &request->ack, request->specs_n);
+    set_terms(&r, terms, &request->cause);
+    if (request->deployment)
+        draft_arg(&r, "stack", request->deployment->stack);
+    for (uint32_t k = 0; k < request->specs_n; k++) {
+        const struct service *s = catalog_named(&c->context.catalog, request->specs[k].name);
+        struct ulid id = s ? s->id : draft_derive(&r.id, DERIVED_SERVICE, k);
+
+        draft_service(&r, &id);
+        draft_arg(&r, "service", request->specs[k].name);
+        if (request->specs[k].container.image.len)
+            draft_arg(
+                &r, "image",
+                image_reference_plain(image_reference_of(&request->specs[k].container, &r.mem)));
+    }
+    struct apply confined = *request;
+
+    confined.specs =
+        confining_apply(&c->context.catalog, t, in, request->specs, request->specs_n, &r.mem);
+    confined.specs = spec_claims_apply(
+        &(struct spec_claims){
+            .catalog = &c->context.catalog, .turn = t, .who = in->rights, .mem = &r.mem},
+        confined.specs, confined.specs_n);
+    if (draft_is_open(&r))
+        carry_out_apply(&r, &confined);
+    draft_deinit(&r);
+}
+
+void command_apply(struct control *c, struct turn *t, const struct incoming *in)
+{
+    struct arena mem = {0};
+    struct apply request;
+    struct wire_error err;
+
+    if (apply_decode(&request, in->payload, &mem, &err))
+        reply_bad(t, in, &err);
+    else
+        command_take_apply(c, t, in, &request, &(struct command_terms){0});
+    arena_deinit(&mem);
+}
+
+/* -- change -- */
+
+/* NULL: its count is what it was told to be. */
+static const struct scale_spec *scaled_by(const struct draft *r, const struct service *s)
+{
+    const struct service_spec *spec = service_spec(&r->control->context.catalog, s);
+
+    return spec && spec->scale.max ? &spec->scale : NULL;
+}
+
+static bool has_directory_volume(const struct draft *r, const struct service *s)
+{
+    const struct catalog *c = &r->control->context.catalog;
+    const struct service_spec *spec = service_spec(c, s);
+
+    return spec_pools_directory(spec) || volumes_directory_of(&c->volumes, spec);
+}
+
+static bool scale(struct draft *r, const struct service *s, const struct change *request)
+{
+    const struct scale_spec *by = scaled_by(r, s);
+    struct ulid id = s->id;
+
+    if (service_every_host(s)) {
+        buf_str(&r->text, "it runs once on every host: its count cannot be set");
+        return false;
+    }
+    if (request->count > VALIDATE_COUNT_MAX) {
+        buf_printf(&r->text, "a count is at most %u", VALIDATE_COUNT_MAX);
+        return false;
+    }
+    if (request->count > 1 && has_directory_volume(r, s)) {
+        buf_str(
+            &r->text,
+            "its data directory has copies or snapshots, which support only one replica: remove those keys first");
+        return false;
+    }
+    if (by && (request->count < by->min || request->count > by->max)) {
+        buf_printf(
+            &r->text,
+            "`scale:` in its file allows %u to %u instances, so autoscaling would revert a count of %u",
+            by->min, by->max, request->count);
+        return false;
+    }
+    buf_printf(&r->text, BYTES_FMT ": from %u to %u", BYTES_ARG(request->service),
+               s->counted ? s->count.count : 0, request->count);
+    if (request->why.len)
+        buf_printf(&r->text, ", " BYTES_FMT, BYTES_ARG(request->why));
+    else if (by)
+        buf_str(&r->text, "; autoscaling continues from this count");
+    draft_put_count(r, &id, request->count, /* every_host= */ false);
+    return true;
+}
+
+static bool restart(struct draft *r, const struct service *s, const struct change *request)
+{
+    struct ulid id = s->id;
+    struct service_row row = s->row;
+
+    if (request->slot.len)
+        return again_slot(r, s, request);
+    if (s->row.desired != DESIRED_RUNNING) {
+        buf_str(&r->text, "it is stopped: start it");
+        return false;
+    }
+    row.name = request->service;
+    row.spec = service_applied(s);
+    row.served = revise_served(r, s);
+    row.restart_stamp = desire_stamp(r, s);
+    draft_put_service(r, &id, &row);
+    draft_say(r, "restarts", request->service);
+    return true;
+}
+
+static bool start(struct draft *r, const struct service *s, const struct change *request)
+{
+    const struct service_spec *spec = service_spec(&r->control->context.catalog, s);
+    struct ulid id = s->id;
+
+    draft_say(r, s->row.desired == DESIRED_RUNNING ? "not stopped:" : "starts", request->service);
+    for (uint32_t k = 0; spec && k < spec->needs_n; k++) {
+        const struct service *need = catalog_find(&r->control->context.catalog, spec->needs[k]);
+
+        if (!need || !service_active(&r->control->context.catalog, need))
+            buf_printf(&r->text, "; it waits for " BYTES_FMT ", which is stopped",
+                       BYTES_ARG(spec->needs[k]));
+    }
+    desire_set(r, &id, DESIRED_RUNNING);
+    return true;
+}
+
+static bool change_service(struct draft *r, const struct service *s, const struct change *request)
+{
+    bool insists = request->kind == COMMAND_KIND_RM && (request->force || request->purge);
+
+    if (!bytes_equal(s->row.name, request->service)) {
+        buf_printf(&r->text, BYTES_FMT " was renamed to " BYTES_FMT ": use that name",
+                   BYTES_ARG(request->service), BYTES_ARG(s->row.name));
+        return false;
+    }
+    if (s->row.desired == DESIRED_REMOVED && !insists) {
+        buf_str(&r->text, "it is being removed");
+        return false;
+    }
+    if (s->job && (request->kind == COMMAND_KIND_SCALE || request->kind == COMMAND_KIND_RESTART)) {
+        buf_str(&r->text, "it is a job, which runs on its schedule: `kith run` starts a run now");
+        return false;
+    }
+    switch (request->kind) {
+    case COMMAND_KIND_SCALE:
+        return scale(r, s, request);
+    case COMMAND_KIND_STOP:
+    case COMMAND_KIND_RM:
+        return desire_end(r, s, request);
+    case COMMAND_KIND_START:
+        return start(r, s, request);
+    case COMMAND_KIND_RESTART:
+        return restart(r, s, request);
+    case COMMAND_KIND_ROLLBACK:
+        return revise_back(r, s, &request->version, request->with_data);
+    case COMMAND_KIND_RENAME:
+        if (!rename_validate(r, s, request->name))
+            return false;
+        rename_service(r, s, request->name);
+        return true;
+    case COMMAND_KIND_RESIZE:
+        return resize(r, s, request);
+    default:
+        buf_str(&r->text, "this operation does not apply to a service");
+        return false;
+    }
+}
+
+static void put_halt(struct draft *r)
+{
+    struct halt_row row = {.command = r->id, .at_ms = r->turn->wall_us / KITH_MS};
+    struct buf value = {0};
+
+    halt_row_encode(&value, &row);
+    (void)context_put(&r->control->context, r->turn, TABLE_ID_CLUSTER, bytes_str(HALT_KEY),
+                      buf_bytes(&value),
+                      /* major= */ 0);
+    buf_deinit(&value);
+}
+
+static void stop_all(struct draft *r, const struct change *request)
+{
+    struct service *s;
+
+    if (request->daemons) {
+        buf_str(&r->text,
+                "the cluster is stopping: all services, dependents first, then the daemons");
+        put_halt(r);
+        return;
+    }
+    buf_str(&r->text, "stops all services, dependents first");
+    SERVICES_FOREACH(s, &r->control->context.catalog)
+    {
+        struct ulid id = s->id;
+
+        if (!service_active(&r->control->context.catalog, s))
+            continue;
+        if (r->services_n < COMMAND_ROW_SERVICES_MAX_ITEMS)
+            draft_service(r, &id);
+        desire_set(r, &id, DESIRED_STOPPED);
+    }
+}
+
+/* False: it is about one service. */
+static bool carry_out_other(struct draft *r, const struct change *request)
+{
+    switch (request->kind) {
+    case COMMAND_KIND_STOP_ALL:
+        stop_all(r, request);
+        draft_accept(r);
+        return true;
+    case COMMAND_KIND_UNDO:
+        if (ulid_is_zero(&request->command))
+            undo(r, request->conflict);
+        else
+            revert(r, &request->command, request->force);
+        return true;
+    case COMMAND_KIND_COLLECT:
+        stale_collect(r);
+        return true;
+    case COMMAND_KIND_MIGRATE:
+        rename_migrate(r);
+        return true;
+    default:
+        return stay_carry_out(r, request);
+    }
+}
+
+static void carry_out(struct draft *r, const struct change *request)
+{
+    const struct service *s = catalog_find(&r->control->context.catalog, request->service);
+
+    if (carry_out_other(r, request))
+        return;
+    if (!s && request->kind == COMMAND_KIND_RM && desire_end_remains(r, request)) {
+        draft_accept(r);
+        return;
+    }
+    if (!s) {
+        turn_fail(r->turn, r->in, FAIL_CODE_NOT_FOUND, "there is no service " BYTES_FMT,
+                  BYTES_ARG(request->service));
+        return;
+    }
+    draft_service(r, &s->id);
+    if (!draft_elsewhere(r, request->service) && change_service(r, s, request))
+        draft_accept(r);
+    else
+        draft_reject(r, request->service);
+}
+
+static void note_id(struct draft *r, const char *name, const struct ulid *id)
+{
+    draft_arg(r, name, arena_bytes(&r->mem, bytes_str(ulid_text(id).s)));
+}
+
+static void note_args(struct draft *r, const struct change *request)
+{
+    if (request->service.len)
+        draft_arg(r, "service", request->service);
+    if (request->kind == COMMAND_KIND_SCALE)
+        draft_arg(r, "count", bytes_str(arena_printf(&r->mem, "%u", request->count)));
+    if (request->kind == COMMAND_KIND_UNDO && ulid_is_zero(&request->command))
+        draft_arg(r, "conflict", undo_id(&r->mem, request->conflict));
+    if (!ulid_is_zero(&request->command))
+        note_id(r, "command", &request->command);
+    if (request->name.len)
+        draft_arg(r, "name", request->name);
+    if (request->slot.len)
+        draft_arg(r, "slot", request->slot);
+    if (request->node.len)
+        draft_arg(r, "node", request->node);
+    if (request->empty)
+        draft_arg(r, "empty", bytes_str("true"));
+    if (request->kind == COMMAND_KIND_DROP_DATA)
+        note_id(r, "data", &request->data);
+    if (request->cascade)
+        draft_arg(r, "cascade", bytes_str("true"));
+    if (request->force)
+        draft_arg(r, "force", bytes_str("true"));
+    if (request->purge)
+        draft_arg(r, "purge", bytes_str("true"));
+    if (request->with_data)
+        draft_arg(r, "with_data", bytes_str("true"));
+    if (request->why.len)
+        draft_arg(r, "why", request->why);
+}
+
+/* What it is recorded as: members of earlier versions have to be able to read that. */
+static enum command_kind recorded_kind(enum command_kind kind, uint32_t feature)
+{
+    bool is_apply = kind == COMMAND_KIND_RESIZE || kind == COMMAND_KIND_MIGRATE ||
+                    (kind == COMMAND_KIND_ROLLBACK && feature < FEATURE_VERSIONS);
+
+    return is_apply ? COMMAND_KIND_APPLY : kind;
+}
+
+void command_take_change(struct control *c, struct turn *t, const struct incoming *in,
+                         const struct change *request, const struct command_terms *terms)
+{
+    uint32_t feature = members_feature(c->context.catalog.members);
+    enum command_kind kind = recorded_kind(request->kind, feature);
+    struct draft r;
+
+    if (kind >= COMMAND_KIND_RENAME && feature < FEATURE_BATCHES) {
+        turn_fail(t, in, FAIL_CODE_REJECTED,
+                  "some hosts run an earlier version: upgrade them first");
+        return;
+    }
+    draft_begin(&r, c, t, in, &request->id, kind, &request->ack, COMMAND_ROW_SERVICES_MAX_ITEMS);
+    set_terms(&r, terms, &request->cause);
+    note_args(&r, request);
+    if (draft_is_open(&r))
+        carry_out(&r, request);
+    draft_deinit(&r);
+}
+
+void command_change(struct control *c, struct turn *t, const struct incoming *in)
+{
+    struct arena mem = {0};
+    struct change request;
+    struct wire_error err;
+
+    if (change_decode(&request, in->payload, &mem, &err))
+        reply_bad(t, in, &err);
+    else
+        command_take_change(c, t, in, &request, &(struct command_terms){0});
+    arena_deinit(&mem);
+}

@@ -1,0 +1,255 @@
+#include "core/control/commands/command_history.h"
+
+#include "core/control/catalog/service_status.h"
+#include "core/control/commands/batches.h"
+#include "core/control/commands/draft.h"
+#include "core/control/common/reply.h"
+#include "core/wire/text.h"
+
+#include <string.h>
+
+#define COMMANDS_LIMIT 50u
+#define EVENT_KEY_LEN  36 /* node, command, number */
+
+/* One history entry of the command. False: the row is not one of it. */
+static bool read_step(const struct context *c, const struct row *row, const struct ulid *command,
+                      struct command_step *ret, struct arena *mem)
+{
+    struct command_event_row event;
+    struct wire_error err;
+    struct ulid node;
+
+    if (row->key.len != EVENT_KEY_LEN ||
+        memcmp(row->key.data + sizeof(node.b), command->b, sizeof(command->b)) != 0 ||
+        command_event_row_decode(&event, row->value, mem, &err))
+        return false;
+    memcpy(node.b, row->key.data, sizeof(node.b));
+    *ret = (struct command_step){
+        .state = event.state,
+        .node = node,
+        .node_name = node_name(&c->catalog, &node),
+        .at_ms = event.at_ms,
+        .why = event.why,
+    };
+    return true;
+}
+
+/* By time; what one node wrote stays in its order. */
+static void insert_step(struct command_step *steps, uint32_t n, const struct command_step *step)
+{
+    uint32_t k = n;
+
+    for (; k > 0 && steps[k - 1].at_ms > step->at_ms; k--)
+        steps[k] = steps[k - 1];
+    steps[k] = *step;
+}
+
+static void read_history(const struct context *c, const struct state *state,
+                         struct command_info *info, struct arena *mem)
+{
+    struct command_step *steps = arena_array(mem, COMMAND_INFO_HISTORY_MAX_ITEMS, sizeof(*steps));
+    uint8_t prefix[32];
+
+    info->history = steps;
+    memcpy(prefix + 16, info->id.b, sizeof(info->id.b));
+    for (const struct member *m = members_first(c->catalog.members); m;
+         m = members_next(c->catalog.members, m)) {
+        memcpy(prefix, m->id.b, sizeof(m->id.b));
+        struct bytes p = bytes_of(prefix, sizeof(prefix));
+        struct command_step step;
+
+        for (const struct row *row = state_first(state, TABLE_ID_COMMAND_EVENT, p); row;
+             row = state_next(state, row, p)) {
+            if (info->history_n == COMMAND_INFO_HISTORY_MAX_ITEMS ||
+                !read_step(c, row, &info->id, &step, mem))
+                continue;
+            insert_step(steps, info->history_n++, &step);
+        }
+    }
+    for (uint32_t k = 0; k < info->history_n; k++) {
+        if (steps[k].state > info->state)
+            info->state = steps[k].state;
+    }
+}
+
+static bool read_command(const struct context *c, const struct state *state, const struct row *row,
+                         struct command_info *ret, struct arena *mem)
+{
+    struct command_row command;
+    struct wire_error err;
+
+    if (row->key.len != sizeof(ret->id.b) || command_row_decode(&command, row->value, mem, &err))
+        return false;
+    *ret = (struct command_info){
+        .kind = command.kind,
+        .author = command.author,
+        .cause = command.cause,
+        .depends = command.depends,
+        .depends_n = command.depends_n,
+        .args = command.args,
+        .args_n = command.args_n,
+        .at_ms = command.at_ms,
+        .trace = command.trace,
+    };
+    memcpy(ret->id.b, row->key.data, sizeof(ret->id.b));
+    read_history(c, state, ret, mem);
+    return true;
+}
+
+bool command_read(const struct state *state, const struct ulid *id, struct command_row *ret,
+                  struct arena *mem)
+{
+    struct wire_error err;
+    struct row row;
+
+    return state_look(state, TABLE_ID_COMMAND, ulid_bytes(id), &row) &&
+           !command_row_decode(ret, row.value, mem, &err);
+}
+
+bool command_look(const struct context *c, const struct state *state, const struct ulid *id,
+                  struct command_info *ret, struct arena *mem)
+{
+    struct row row;
+
+    return state_look(state, TABLE_ID_COMMAND, ulid_bytes(id), &row) &&
+           read_command(c, state, &row, ret, mem);
+}
+
+struct bytes command_last_word(const struct command_info *info)
+{
+    for (uint32_t k = info->history_n; k-- > 0;) {
+        if (info->history[k].state == info->state)
+            return info->history[k].why;
+    }
+    return (struct bytes){0};
+}
+
+/* ---- the steps of a batch ---- */
+
+/* One that has not begun is known by its batch only. */
+static void describe_waiting(const struct submit_batch *batch, uint32_t k, struct command_part *ret,
+                             struct arena *mem)
+{
+    const struct batch_step *step = &batch->steps[k];
+    struct buf text = {0};
+
+    buf_printf(&text, "%s waits for", batch_step_name(batch, k, mem));
+    for (uint32_t j = 0; j < step->after_n; j++)
+        buf_printf(&text, "%s " BYTES_FMT, j ? "," : "", BYTES_ARG(step->after[j]));
+    for (uint32_t j = 0; j < step->depends_n; j++)
+        buf_printf(&text, "%s %s", j || step->after_n ? "," : "", ulid_text(&step->depends[j]).s);
+    buf_str(&text, step->after_n || step->depends_n ? "" : " the executor");
+    ret->name = step->name;
+    ret->why = wire_text_make(mem, buf_bytes(&text), COMMAND_PART_WHY_MAX);
+    buf_deinit(&text);
+}
+
+static void describe_begun(const struct command_info *step, struct command_part *ret,
+                           struct arena *mem)
+{
+    struct bytes why = command_last_word(step);
+
+    ret->state = step->state == COMMAND_STATE_ACCEPTED ? COMMAND_STATE_RUNNING : step->state;
+    for (uint32_t k = 0; k < step->history_n && step->state == COMMAND_STATE_DONE; k++) {
+        if (step->history[k].state == COMMAND_STATE_ACCEPTED) /* that says what was done */
+            why = step->history[k].why;
+    }
+    ret->why = arena_bytes(mem, why);
+    if (step->args_n && bytes_equal_str(step->args[0].key, "step"))
+        ret->name = wire_text_make(mem, step->args[0].value, COMMAND_PART_NAME_MAX);
+}
+
+static void read_steps(const struct context *c, const struct state *state,
+                       struct command_info *info, struct arena *mem)
+{
+    struct arena scratch = {0};
+    struct command_row command;
+    struct batch_row row;
+    bool open = batch_read(state, &info->id, &row, mem);
+
+    if (!command_read(state, &info->id, &command, mem) ||
+        command.steps > COMMAND_INFO_STEPS_MAX_ITEMS)
+        return;
+    struct command_part *parts = arena_array(mem, command.steps, sizeof(*parts));
+
+    for (uint32_t k = 0; k < command.steps; k++) {
+        struct command_info step;
+
+        parts[k].id = draft_derive(&info->id, DERIVED_STEP, k);
+        if (command_look(c, state, &parts[k].id, &step, &scratch))
+            describe_begun(&step, &parts[k], mem);
+        else if (open && k < row.batch.steps_n)
+            describe_waiting(&row.batch, k, &parts[k], mem);
+        arena_reset(&scratch);
+    }
+    info->steps = parts;
+    info->steps_n = command.steps;
+    arena_deinit(&scratch);
+}
+
+/* ---- asked for ---- */
+
+/* The newest first: ids begin with the time, so they are at the end of the table. */
+static void read_newest(const struct context *c, const struct state *state, uint32_t limit,
+                        struct commands *answer, struct arena *mem)
+{
+    struct bytes all = {0};
+    struct command_info *items;
+    size_t count = 0, at = 0;
+
+    for (const struct row *row = state_first(state, TABLE_ID_COMMAND, all); row;
+         row = state_next(state, row, all))
+        count++;
+    if (!limit || limit > COMMANDS_COMMANDS_MAX_ITEMS)
+        limit = COMMANDS_LIMIT;
+    items = arena_array(mem, limit, sizeof(*items));
+    answer->commands = items;
+    for (const struct row *row = state_first(state, TABLE_ID_COMMAND, all); row;
+         row = state_next(state, row, all)) {
+        struct command_info info;
+
+        if (at++ + limit < count || !read_command(c, state, row, &info, mem))
+            continue;
+        for (uint32_t k = answer->commands_n++; k > 0; k--)
+            items[k] = items[k - 1];
+        items[0] = info;
+    }
+}
+
+static void read_one(const struct context *c, const struct state *state, const struct ulid *id,
+                     struct commands *answer, struct arena *mem)
+{
+    struct command_info *info = arena_alloc(mem, sizeof(*info));
+
+    answer->commands = info;
+    answer->commands_n = command_look(c, state, id, info, mem);
+    if (answer->commands_n && info->kind == COMMAND_KIND_BATCH)
+        read_steps(c, state, info, mem);
+}
+
+void answer_commands(struct context *c, struct turn *t, const struct incoming *in)
+{
+    struct get_commands request;
+    struct commands answer = {0};
+    struct arena mem = {0};
+    struct buf out = {0};
+    struct wire_error err;
+
+    if (get_commands_decode(&request, in->payload, &mem, &err)) {
+        reply_bad(t, in, &err);
+        arena_deinit(&mem);
+        return;
+    }
+    if (ulid_is_zero(&request.id))
+        read_newest(c, t->state, request.limit, &answer, &mem);
+    else
+        read_one(c, t->state, &request.id, &answer, &mem);
+    if (!ulid_is_zero(&request.id) && !answer.commands_n) {
+        turn_fail(t, in, FAIL_CODE_NOT_FOUND, "there is no command %s", ulid_text(&request.id).s);
+    } else {
+        commands_encode(&out, &answer);
+        reply_send(t, in, WIRE_COMMANDS, &out);
+    }
+    buf_deinit(&out);
+    arena_deinit(&mem);
+}

@@ -1,0 +1,129 @@
+#include "core/control/commands/decision.h"
+
+#include "core/control/catalog/versions.h"
+#include "core/control/kv/key_store.h"
+#include "core/state/merge.h"
+
+#include <string.h>
+
+#define STAMP_KEEP (10 * KITH_MIN) /* by then everybody who lives has the row */
+
+struct decision_row decision_read(const struct state *state, struct arena *mem)
+{
+    const struct row *row = state_get(state, TABLE_ID_DECISION, bytes_str(DECISION_KEY));
+    struct decision_row ret = {0};
+    struct wire_error err;
+
+    if (row && decision_row_decode(&ret, row->value, mem, &err))
+        ret = (struct decision_row){0};
+    return ret;
+}
+
+const struct batch_progress *decision_progress(const struct decision_row *d,
+                                               const struct ulid *batch)
+{
+    for (uint32_t k = 0; k < d->batches_n; k++) {
+        if (ulid_equal(&d->batches[k].batch, batch))
+            return &d->batches[k];
+    }
+    return NULL;
+}
+
+static bool is_recent(const struct service_stamp *s, const struct turn *t)
+{
+    kith_time at_us = hlc_wall_us(s->stamp);
+
+    return at_us + STAMP_KEEP > t->wall_us && at_us / KITH_MS > state_collected(t->state);
+}
+
+bool decision_is_unseen(const struct decision_row *d, const struct turn *t)
+{
+    for (uint32_t k = 0; k < d->stamps_n; k++) {
+        const struct service_stamp *s = &d->stamps[k];
+
+        if (is_recent(s, t) && version_last_change(t->state, &s->service).stamp < s->stamp)
+            return true;
+    }
+    return false;
+}
+
+/* The oldest go where there is no room. */
+static void carry_stamps(struct decision_row *next, const struct decision_row *last,
+                         const struct turn *t, struct arena *mem)
+{
+    struct service_stamp *all = arena_array(mem, last->stamps_n + next->records_n, sizeof(*all));
+    uint32_t n = 0;
+
+    for (uint32_t k = 0; k < last->stamps_n; k++) {
+        if (is_recent(&last->stamps[k], t))
+            all[n++] = last->stamps[k];
+    }
+    for (uint32_t k = 0; k < next->records_n; k++) {
+        struct row row;
+
+        if (row_read(&row, next->records[k], &t->post->cluster, mem) ||
+            (row.table != TABLE_ID_SERVICE && row.table != TABLE_ID_COUNT))
+            continue;
+        memcpy(all[n].service.b, row.key.data, sizeof(all[n].service.b));
+        all[n++].stamp = row.version.minor;
+    }
+    next->stamps_n = n < DECISION_ROW_STAMPS_MAX_ITEMS ? n : DECISION_ROW_STAMPS_MAX_ITEMS;
+    next->stamps = n ? all + n - next->stamps_n : NULL;
+}
+
+/* Batches that are over stay as long as there is room: an executor may still hold the row of one. */
+static void carry_progress(struct decision_row *next, const struct decision_row *last,
+                           const struct batch_progress *progress, struct arena *mem)
+{
+    struct batch_progress *all = arena_array(mem, last->batches_n + 1, sizeof(*all));
+    uint32_t n = 0, first = 0;
+
+    for (uint32_t k = 0; k < last->batches_n; k++) {
+        if (!progress || !ulid_equal(&last->batches[k].batch, &progress->batch))
+            all[n++] = last->batches[k];
+    }
+    if (progress && n == DECISION_ROW_BATCHES_MAX_ITEMS) {
+        while (first < n && all[first].states.len)
+            first++;
+        first = first < n ? first : 0;
+        memmove(all + first, all + first + 1, (--n - first) * sizeof(*all));
+    }
+    if (progress)
+        all[n++] = *progress;
+    next->batches = all;
+    next->batches_n = n;
+}
+
+void decision_propose(struct key_store *store, struct context *c, struct turn *t,
+                      const struct decision_row *last, const struct batch_progress *progress,
+                      const struct bytes *records, uint32_t records_n)
+{
+    struct decision_row next = {
+        .number = last->number + 1, .node = c->self, .records = records, .records_n = records_n};
+    struct buf value = {0}, payload = {0};
+    struct arena mem = {0};
+
+    carry_stamps(&next, last, t, &mem);
+    carry_progress(&next, last, progress, &mem);
+    decision_row_encode(&value, &next);
+    struct key_op op = {
+        .kind = KEY_OP_KIND_DECIDE, .key = bytes_str(DECISION_KEY), .value = buf_bytes(&value)};
+
+    change_keys_encode(&payload, &(struct change_keys){.ops = &op, .ops_n = 1});
+    proposer_take(store, c, t, /* in= */ NULL, /* forwarded= */ false, buf_bytes(&payload));
+    buf_deinit(&value);
+    buf_deinit(&payload);
+    arena_deinit(&mem);
+}
+
+void decision_take(const struct context *c, struct turn *t)
+{
+    struct arena mem = {0};
+    struct decision_row d = decision_read(t->state, &mem);
+    bool own =
+        ulid_equal(&d.node, &c->self); /* then they are pushed, for whoever misses this row */
+
+    for (uint32_t k = 0; k < d.records_n; k++)
+        (void)(own ? state_enter(t->state, d.records[k]) : state_merge(t->state, d.records[k]));
+    arena_deinit(&mem);
+}

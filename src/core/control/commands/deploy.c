@@ -1,0 +1,601 @@
+#include "core/control/commands/deploy.h"
+
+#include "core/control/commands/desire.h"
+#include "core/control/commands/spec_claims.h"
+#include "core/control/commands/stay.h"
+#include "core/control/commands/validate_network.h"
+#include "core/control/commands/validate_secrets.h"
+#include "core/control/commands/validate_volumes.h"
+#include "core/control/common/reply.h"
+#include "core/control/control_internal.h"
+#include "core/control/storage/pushed_tags.h"
+#include "core/pki/sealed.h"
+#include "core/wire/image_reference.h"
+#include "core/wire/text.h"
+#include "lib/base/ascii.h"
+#include "lib/base/name_syntax.h"
+
+#include <stdarg.h>
+#include <string.h>
+
+struct preparation {
+    struct deploy *deploy;
+    const struct context *c;
+    struct turn *t;
+    const struct authority_subject *who;
+    struct arena *mem;
+    struct validate_error *err;
+};
+
+static bool refuse(const struct preparation *p, struct bytes service, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+
+static bool refuse(const struct preparation *p, struct bytes service, const char *format, ...)
+{
+    va_list args;
+
+    p->err->service = service;
+    va_start(args, format);
+    buf_vprintf(&p->err->text, format, args);
+    va_end(args);
+    return false;
+}
+
+/* ---- ownership ---- */
+
+static struct bytes project_of(const struct service_spec *spec)
+{
+    for (uint32_t k = 0; k < spec->meta_n; k++) {
+        if (bytes_equal_str(spec->meta[k].key, IMPORTED_FROM))
+            return spec->meta[k].value;
+    }
+    return (struct bytes){0};
+}
+
+/* `is` is the specification of the service that has this full name now. */
+static bool may_replace(const struct preparation *p, const struct service_spec *spec,
+                        const struct service_spec *is)
+{
+    struct bytes from = project_of(is), to = project_of(spec);
+
+    if (is->stack.name.len && !bytes_equal(is->stack.name, spec->stack.name))
+        return refuse(p, spec->name,
+                      "this name belongs to the stack " BYTES_FMT ": choose another name",
+                      BYTES_ARG(is->stack.name));
+    if (spec->stack.name.len && !is->stack.name.len)
+        return refuse(p, spec->name,
+                      "a service outside the stack has this name: rename or remove it, or choose "
+                      "another name for the stack");
+    if (from.len && to.len && !bytes_equal(from, to))
+        return refuse(p, spec->name,
+                      "it was imported from the project " BYTES_FMT ", and would be replaced by "
+                      "that of " BYTES_FMT ": use `kith deploy`, which keeps projects apart",
+                      BYTES_ARG(from), BYTES_ARG(to));
+    return true;
+}
+
+/* Networks need no such check: two stacks that declare the same name get two networks. */
+static bool may_use_volumes(const struct preparation *p, const struct service_spec *spec)
+{
+    for (uint32_t k = 0; k < spec->container.mounts_n; k++) {
+        const struct mount_spec *m = &spec->container.mounts[k];
+
+        if (m->kind != MOUNT_KIND_VOLUME || m->must_exist)
+            continue;
+        struct bytes owner = stack_volume_owner(&p->c->catalog, p->t->state, m->volume, p->mem);
+
+        if (owner.len && !bytes_equal(owner, spec->stack.name))
+            return refuse(p, spec->name,
+                          "the volume " BYTES_FMT " belongs to the stack " BYTES_FMT
+                          ": give it another name, or declare it external to share it",
+                          BYTES_ARG(m->volume), BYTES_ARG(owner));
+    }
+    return true;
+}
+
+static struct stack_row *stack_of(const struct preparation *p, struct bytes name)
+{
+    struct deploy *d = p->deploy;
+
+    for (uint32_t k = 0; k < d->stacks_n; k++) {
+        if (bytes_equal(d->stacks[k].name, name))
+            return &d->stacks[k];
+    }
+    struct stack_row *row = &d->stacks[d->stacks_n++];
+
+    if (!stack_row_get(p->t->state, STACK_ITSELF, name, row, p->mem))
+        *row = (struct stack_row){.name = name, .id = turn_ulid(p->t)};
+    return row;
+}
+
+/* ---- one service ---- */
+
+/* Keeps the present bundle if it has the same contents, so that an unchanged service is not restarted. */
+static bool seal(const struct preparation *p, struct service_spec *spec,
+                 const struct service_spec *is, const struct bundle *bundle)
+{
+    struct deploy *d = p->deploy;
+    struct bundle former = {0};
+
+    spec->sealed = (struct sealed_bundle){0};
+    if (wire_is_zero(&bundle_struct, bundle))
+        return true;
+    bool same = is && !bundles_open(&former, p->c, p->t->state, is, p->mem) &&
+                wire_equal(&bundle_struct, &former, bundle);
+
+    bundles_wipe(&former);
+    if (same) {
+        wire_copy(p->mem, &sealed_bundle_struct, &spec->sealed, &is->sealed);
+        return true;
+    }
+    if (!d->key.name.len)
+        d->key = bundles_key(p->c, p->t, &d->stacks[0], p->mem);
+    return bundles_seal(&spec->sealed, p->t, &d->key, spec->stack.name, bundle, p->mem) ||
+           refuse(p, spec->name, "its environment, arguments and secrets exceed %u KiB together",
+                  SEALED_BUNDLE_MAX / 1024);
+}
+
+static bool fits_a_row(const struct wire_struct *type, const void *value)
+{
+    struct buf encoded = {0};
+
+    wire_encode(&encoded, type, value);
+    bool fits = encoded.len + 1024 <= STATE_VALUE_MAX;
+
+    buf_deinit(&encoded);
+    return fits;
+}
+
+static bool join_stack(const struct preparation *p, struct service_spec *spec,
+                       const struct service_spec *is, const struct bundle *bundle)
+{
+    if (!stack_name_ok(spec->stack.name))
+        return refuse(p, spec->name, STACK_NAME_RULE);
+    if (!spec->stack.service.len ||
+        !bytes_equal(spec->name, stack_full_name(p->mem, spec->stack.name, spec->stack.service)))
+        return refuse(p, spec->name, "the name of a stack's service must be STACK-SERVICE");
+    /* Two sides of a partition may each have created the stack. A service stays with the id that it has. */
+    const struct stack_row *stack = stack_of(p, spec->stack.name);
+
+    spec->stack.id = is ? is->stack.id : stack->id;
+    spec->folder = stack_data_name(spec->name, &spec->stack.id, p->mem);
+    if (bundle && !seal(p, spec, is, bundle))
+        return false;
+    if (!bundle && is && !spec->sealed.value.len) /* a service file cannot state the bundle */
+        wire_copy(p->mem, &sealed_bundle_struct, &spec->sealed, &is->sealed);
+    return fits_a_row(&service_spec_struct, spec) ||
+           refuse(p, spec->name, "its specification exceeds %u KiB", STATE_VALUE_MAX / 1024);
+}
+
+/* A batch or the HTTP API sends a file without resolving its tag. That must neither unpin nor restart the service. */
+static void keep_digest(struct container_spec *next, const struct container_spec *is,
+                        struct arena *mem)
+{
+    if (!next->digest.len && bytes_equal(next->image, is->image) &&
+        !image_reference_is_layout(next->image))
+        next->digest = arena_bytes(mem, is->digest);
+}
+
+static bool prepare_service(const struct preparation *p, struct service_spec *spec,
+                            const struct bundle *bundle)
+{
+    const struct service *s = catalog_named(&p->c->catalog, spec->name);
+    const struct service_spec *is = s ? service_spec(&p->c->catalog, s) : NULL;
+
+    if (s && !is && spec->stack.name.len)
+        return refuse(p, spec->name, "this host is still receiving its specification: try again");
+    if ((is && !may_replace(p, spec, is)) || !may_use_volumes(p, spec))
+        return false;
+    pushed_tags_pin(p->t->state, spec, p->mem);
+    if (is)
+        keep_digest(&spec->container, &is->container, p->mem);
+    if (image_reference_is_pushed(spec->container.image) && !spec->container.digest.len &&
+        !image_reference_digest(spec->container.image).len)
+        return refuse(p, spec->name, "there is no image " BYTES_FMT ": push it with `kith push`",
+                      BYTES_ARG(spec->container.image));
+    if (spec->stack.name.len)
+        return join_stack(p, spec, is, bundle);
+    return !spec->sealed.value.len || refuse(p, spec->name, "a sealed bundle needs a stack");
+}
+
+/* ---- the deployment ---- */
+
+static bool is_listed(const struct apply *request, struct bytes name, struct arena *mem)
+{
+    const struct deployment *d = request->deployment;
+
+    for (uint32_t k = 0; k < request->specs_n; k++) {
+        if (bytes_equal(request->specs[k].name, name))
+            return true;
+    }
+    for (uint32_t k = 0; k < d->inactive_n; k++) {
+        if (bytes_equal(stack_full_name(mem, d->stack, d->inactive[k]), name))
+            return true;
+    }
+    return false;
+}
+
+/* The stack's services that are not being removed, but for those that `request` (may be NULL) lists. */
+static struct stack_names members_of(const struct context *c, const struct turn *t,
+                                     struct bytes stack, const struct apply *request,
+                                     struct arena *mem)
+{
+    struct stack_names all = stack_owned(t->state, STACK_SERVICE, stack, mem), ret = {all.items, 0};
+
+    for (uint32_t k = 0; k < all.count; k++) {
+        const struct service *s = catalog_named(&c->catalog, all.items[k]);
+        const struct service_spec *spec = s ? service_spec(&c->catalog, s) : NULL;
+
+        if (spec && bytes_equal(spec->stack.name, stack) && s->row.desired != DESIRED_REMOVED &&
+            !(request && is_listed(request, all.items[k], mem)))
+            ret.items[ret.count++] = all.items[k];
+    }
+    return ret;
+}
+
+/* False: a service of the caller's in another stack, or in none, has one of them under `needs`. */
+static bool may_remove(const struct catalog *c, const struct authority_subject *who,
+                       struct bytes stack, struct stack_names names, struct arena *mem,
+                       struct buf *why)
+{
+    for (uint32_t k = 0; k < names.count; k++) {
+        const struct service *s = catalog_named(c, names.items[k]);
+        struct graph_ids users = validate_users(c, s, /* remove= */ true, mem);
+
+        for (size_t j = 0; j < users.count; j++) {
+            const struct service *user = catalog_get(c, &users.ids[j]);
+            const struct service_spec *spec = service_spec(c, user);
+
+            if ((spec && bytes_equal(spec->stack.name, stack)) ||
+                !validate_user_blocks(c, who, user, s))
+                continue;
+            buf_printf(why, BYTES_FMT " needs " BYTES_FMT ": remove it first, or change its needs",
+                       BYTES_ARG(user->row.name), BYTES_ARG(names.items[k]));
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool prepare_deployment(const struct preparation *p, const struct apply *request)
+{
+    const struct deployment *d = request->deployment;
+    struct stack_row *row = stack_of(p, d->stack);
+    struct bytes none = {0};
+
+    for (uint32_t k = 0; k < request->specs_n; k++) {
+        if (!d->stack.len || !bytes_equal(request->specs[k].stack.name, d->stack))
+            return refuse(p, request->specs[k].name, "it is not in the stack that is deployed");
+    }
+    if (d->bundles_n != request->specs_n)
+        return refuse(p, none, "a deployment needs one bundle for each service");
+    if (!d->adopt && row->origin.len && !bytes_equal(row->origin, d->origin))
+        return refuse(p, none,
+                      "the stack " BYTES_FMT " was deployed from " BYTES_FMT
+                      ", and this is " BYTES_FMT
+                      ": choose another name with -p, or replace that stack with --adopt",
+                      BYTES_ARG(d->stack), BYTES_ARG(row->origin), BYTES_ARG(d->origin));
+    row->origin = d->origin;
+    row->images = d->images;
+    row->images_n = d->images_n;
+    if (!fits_a_row(&stack_row_struct, row))
+        return refuse(p, none, "the stack has too many images: split it");
+    p->deploy->orphans = members_of(p->c, p->t, d->stack, request, p->mem);
+    return !d->remove_orphans ||
+           may_remove(&p->c->catalog, p->who, d->stack, p->deploy->orphans, p->mem, &p->err->text);
+}
+
+/* Depth first through depends_on, among the services of the request. marks[k]: 1 while k is visited, then 2. */
+static bool has_no_cycle(const struct preparation *p, const struct apply *request, uint32_t k,
+                         uint8_t *marks)
+{
+    const struct service_spec *spec = &request->specs[k];
+
+    if (marks[k])
+        return marks[k] == 2 || refuse(p, spec->name, "its depends_on leads back to it");
+    marks[k] = 1;
+    for (uint32_t d = 0; d < spec->depends_on_n; d++) {
+        for (uint32_t j = 0; j < request->specs_n; j++) {
+            if (bytes_equal(request->specs[j].name, spec->depends_on[d].service) &&
+                !has_no_cycle(p, request, j, marks))
+                return false;
+        }
+    }
+    marks[k] = 2;
+    return true;
+}
+
+bool deploy_prepare(struct deploy *ret, const struct context *c, struct turn *t,
+                    const struct authority_subject *who, const struct apply *request,
+                    const struct ulid *ids, struct arena *mem, struct validate_error *err)
+{
+    struct service_spec *specs = arena_array(mem, request->specs_n, sizeof(*specs));
+    uint8_t *marks = arena_array(mem, request->specs_n, sizeof(*marks));
+    const struct deployment *d = request->deployment;
+    struct preparation p = {ret, c, t, who, mem, err};
+
+    *ret = (struct deploy){.request = *request,
+                           .stacks = arena_array(mem, request->specs_n + 1, sizeof(*ret->stacks))};
+    ret->request.specs = specs;
+    if (!validate_apply(&c->catalog, request, ids, err) ||
+        !spec_claims_validate(&c->catalog, request, err) ||
+        !validate_listeners(&c->catalog, t->state, request, err) ||
+        !validate_volumes(&c->catalog, request, err) || !validate_secrets(t->state, request, err) ||
+        (d && !prepare_deployment(&p, request)))
+        return false;
+    for (uint32_t k = 0; k < request->specs_n; k++) {
+        specs[k] = request->specs[k];
+        if (!has_no_cycle(&p, request, k, marks) ||
+            !prepare_service(&p, &specs[k], d ? &d->bundles[k] : NULL))
+            return false;
+    }
+    return true;
+}
+
+void deploy_deinit(struct deploy *d)
+{
+    keys_wipe(&d->key.key, sizeof(d->key.key));
+}
+
+/* ---- writing ---- */
+
+static void claim(struct draft *r, const struct service_spec *spec)
+{
+    struct context *c = &r->control->context;
+    struct stack_row owner = {.name = spec->stack.name};
+
+    if (!owner.name.len) { /* a stack's removed service may have had this name */
+        stack_row_delete(c, r->turn, STACK_SERVICE, spec->name);
+        return;
+    }
+    stack_row_put(c, r->turn, STACK_SERVICE, spec->name, &owner);
+    for (uint32_t k = 0; k < spec->container.mounts_n; k++) {
+        const struct mount_spec *m = &spec->container.mounts[k];
+
+        if (m->kind == MOUNT_KIND_VOLUME && !m->must_exist)
+            stack_row_put(c, r->turn, STACK_VOLUME, m->volume, &owner);
+    }
+    for (uint32_t k = 0; k < spec->network.networks_n; k++) {
+        if (!spec->network.networks[k].external &&
+            !stack_owner(r->turn->state, STACK_NETWORK, spec->network.networks[k].name, &r->mem)
+                 .len)
+            stack_row_put(c, r->turn, STACK_NETWORK, spec->network.networks[k].name, &owner);
+    }
+}
+
+bool deploy_write_stacks(struct draft *r, struct deploy *d, struct validate_error *err)
+{
+    struct context *c = &r->control->context;
+
+    if (d->key.fresh && !bundles_store_key(c, r->turn, &d->key, &d->stacks[0])) {
+        buf_str(&err->text, "this host cannot store the stack's key: check its clock");
+        return false;
+    }
+    for (uint32_t k = 0; k < d->stacks_n; k++) {
+        struct stack_row *row = &d->stacks[k];
+
+        if (d->request.deployment || !row->deployed_ms) {
+            row->deployed_ms = r->turn->wall_us / KITH_MS;
+            row->deployed_by = wire_text_clip(r->in->who.name, STACK_ROW_DEPLOYED_BY_MAX);
+        }
+        stack_row_put(c, r->turn, STACK_ITSELF, row->name, row);
+    }
+    for (uint32_t k = 0; k < d->request.specs_n; k++)
+        claim(r, &d->request.specs[k]);
+    return true;
+}
+
+bool deploy_revives(const struct service *s)
+{
+    const struct instance *i;
+    bool failed = false;
+
+    INSTANCES_FOREACH (i, service_instances(s))
+        failed |= i->state == INSTANCE_STATE_FAILED && ulid_equal(instance_spec(i), &s->row.spec);
+    return s->row.desired == DESIRED_STOPPED ||
+           (!s->job && (failed || service_finished(s, /* well= */ false)));
+}
+
+static void revive(struct draft *r, const struct service *s)
+{
+    struct service_row row = s->row;
+    struct ulid id = s->id;
+
+    row.name = arena_bytes(&r->mem, s->row.name);
+    row.spec = service_applied(s);
+    row.desired = DESIRED_RUNNING;
+    row.restart_stamp = desire_stamp(r, s);
+    draft_say(r, "starts", row.name);
+    draft_put_service(r, &id, &row);
+}
+
+static void remove_services(struct draft *r, struct stack_names names)
+{
+    for (uint32_t k = 0; k < names.count; k++) {
+        struct ulid id = catalog_named(&r->control->context.catalog, names.items[k])->id;
+
+        if (r->kind == COMMAND_KIND_RM && r->services_n < COMMAND_ROW_SERVICES_MAX_ITEMS)
+            draft_service(r, &id);
+        draft_say(r, "removes", names.items[k]);
+        desire_set(r, &id, DESIRED_REMOVED);
+    }
+}
+
+/* The number of a slot as a data row has it; UINT32_MAX: it is none below `count`. */
+static uint32_t slot_below(struct bytes text, uint32_t count)
+{
+    uint64_t number;
+
+    return ascii_read_number(text, UINT32_MAX, &number) && number < count ? (uint32_t)number
+                                                                          : UINT32_MAX;
+}
+
+/* After `kith down` the data of a service's slots are still on their hosts. Each slot begins with a placement that
+ * names them, so that it waits for that host instead of starting empty on another (placement/hold.h). */
+static void return_to_data(struct draft *r, const struct ulid *id, const struct service_spec *spec)
+{
+    struct placement_row *slots = arena_array(&r->mem, spec->count, sizeof(*slots));
+
+    for (struct row row = {0}; state_walk(r->turn->state, TABLE_ID_DATA, &row);) {
+        struct wire_error err;
+        struct data_row data;
+        struct ulid lineage;
+
+        if (data_row_decode(&data, row.value, &r->mem, &err) || data.aside || data.arrives ||
+            !bytes_equal(data.service, spec->folder) ||
+            slot_below(data.slot, spec->count) == UINT32_MAX)
+            continue;
+        struct placement_row *slot = &slots[slot_below(data.slot, spec->count)];
+
+        memcpy(lineage.b, row.key.data + sizeof(lineage.b), sizeof(lineage.b));
+        if (ulid_compare(&lineage, &slot->data) > 0) { /* of several, those that began last */
+            *slot = (struct placement_row){.cause = r->id, .data = lineage};
+            memcpy(slot->data_node.b, row.key.data, sizeof(slot->data_node.b));
+        }
+    }
+    for (uint32_t k = 0; k < spec->count; k++) {
+        struct slot slot = slot_ordinal(k);
+        struct buf key = {0}, value = {0};
+
+        if (ulid_is_zero(&slots[k].data))
+            continue;
+        placement_key_put(&key, id, &slot);
+        placement_row_encode(&value, &slots[k]);
+        (void)context_put(&r->control->context, r->turn, TABLE_ID_PLACEMENT, buf_bytes(&key),
+                          buf_bytes(&value), /* major= */ 1);
+        buf_deinit(&key);
+        buf_deinit(&value);
+    }
+}
+
+void deploy_finish(struct draft *r, const struct deploy *d)
+{
+    for (uint32_t k = 0; k < d->request.specs_n; k++) {
+        const struct service_spec *spec = &d->request.specs[k];
+        const struct service *s = catalog_get(&r->control->context.catalog, &r->services[k]);
+
+        if (spec->stack.name.len && spec->data == DATA_KIND_STATE && !spec->every_host && s &&
+            !service_placements(s))
+            return_to_data(r, &r->services[k], spec);
+    }
+    if (!d->request.deployment)
+        return;
+    for (uint32_t k = 0; k < d->request.specs_n; k++) {
+        const struct service *s = catalog_get(&r->control->context.catalog, &r->services[k]);
+
+        if (s && s->known && deploy_revives(s))
+            revive(r, s);
+    }
+    if (d->request.deployment->remove_orphans)
+        remove_services(r, d->orphans);
+}
+
+/* ---- down ---- */
+
+/* Counts the data directories of the stack's slots, and drops them if asked to. */
+static uint32_t slot_data(struct draft *r, const struct ulid *stack_id, bool drop)
+{
+    struct buf names = {0};
+    uint32_t count = 0;
+
+    for (struct row row = {0}; state_walk(r->turn->state, TABLE_ID_DATA, &row);) {
+        struct wire_error err;
+        struct data_row data;
+
+        if (data_row_decode(&data, row.value, &r->mem, &err) ||
+            !stack_has_data_name(stack_id, data.service))
+            continue;
+        buf_append(&names, data.service.data, data.service.len);
+        buf_byte(&names, 0);
+        count++;
+    }
+    for (size_t at = 0; drop && at < names.len;) {
+        struct bytes name = bytes_str((const char *)names.data + at);
+
+        (void)stay_drop_all(r, name);
+        at += name.len + 1;
+    }
+    buf_deinit(&names);
+    return count;
+}
+
+static void release(struct draft *r, enum stack_row_kind kind, struct bytes stack)
+{
+    struct stack_names names = stack_owned(r->turn->state, kind, stack, &r->mem);
+
+    for (uint32_t k = 0; k < names.count; k++)
+        stack_row_delete(&r->control->context, r->turn, kind, names.items[k]);
+}
+
+/* Named volumes are removed by a majority, in a request of their own. */
+static bool has_volumes(const struct catalog *c, struct bytes stack)
+{
+    for (uint32_t k = 0; k < c->volumes.count; k++) {
+        const struct volume *v = &c->volumes.items[k];
+
+        if (v->state != VOLUME_STATE_REMOVING && bytes_equal(v->stack, stack))
+            return true;
+    }
+    return false;
+}
+
+/* The stack's row stays while services are stopping or data remain. `kith down` asks again when the services are
+ * gone. */
+static void take_down(struct draft *r, const struct stack_row *stack, bool volumes)
+{
+    struct context *c = &r->control->context;
+    struct stack_names members = members_of(c, r->turn, stack->name, NULL, &r->mem);
+
+    if (!may_remove(&c->catalog, r->in->rights, stack->name, members, &r->mem, &r->text)) {
+        draft_reject(r, (struct bytes){0});
+        return;
+    }
+    remove_services(r, members);
+    uint32_t slots = slot_data(r, &stack->id, volumes);
+    bool keeps = (slots && !volumes) || has_volumes(&c->catalog, stack->name);
+
+    if (volumes && slots)
+        r->altered.lasting = "it removed data";
+    if (!members.count) {
+        release(r, STACK_NETWORK, stack->name);
+        draft_say(r, keeps ? "removed the services of" : "removed the stack", stack->name);
+    }
+    if (!members.count && keeps)
+        buf_printf(&r->text,
+                   "; its data is kept for the next deploy, and `kith down " BYTES_FMT
+                   " --volumes` deletes it",
+                   BYTES_ARG(stack->name));
+    if (!members.count && !keeps) {
+        release(r, STACK_VOLUME, stack->name);
+        bundles_delete_keys(r->turn, stack->name);
+        stack_row_delete(c, r->turn, STACK_ITSELF, stack->name);
+    }
+    draft_accept(r);
+}
+
+void deploy_remove(struct control *c, struct turn *t, const struct incoming *in)
+{
+    struct remove_stack request;
+    struct stack_row stack;
+    struct wire_error err;
+    struct draft r;
+
+    if (remove_stack_decode(&request, in->payload, /* mem= */ NULL, &err)) {
+        reply_bad(t, in, &err);
+        return;
+    }
+    draft_begin(&r, c, t, in, &request.id, COMMAND_KIND_RM, &(struct ack){0},
+                COMMAND_ROW_SERVICES_MAX_ITEMS);
+    draft_arg(&r, "stack", request.stack);
+    if (request.volumes)
+        draft_arg(&r, "volumes", bytes_str("true"));
+    if (!draft_is_open(&r))
+        ; /* it has been answered */
+    else if (stack_row_get(t->state, STACK_ITSELF, request.stack, &stack, &r.mem))
+        take_down(&r, &stack, request.volumes);
+    else
+        turn_fail(t, in, FAIL_CODE_NOT_FOUND,
+                  "there is no stack " BYTES_FMT ": `kith stacks` lists them",
+                  BYTES_ARG(request.stack));
+    draft_deinit(&r);
+}

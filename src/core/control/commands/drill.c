@@ -1,0 +1,225 @@
+#include "core/control/commands/drill.h"
+
+#include "core/control/catalog/patterns.h"
+#include "core/control/commands/rewrite_references.h"
+#include "core/control/control_internal.h"
+#include "core/control/federation/standby/drills.h"
+#include "core/control/federation/standby/realms.h"
+#include "core/wire/gen/bridge.h"
+#include "core/wire/ingress_names.h"
+
+#include <string.h>
+
+#define LONGEST (24 * KITH_HOUR / KITH_MS)
+#define NAME(service, mem)                                                                         \
+    bytes_str(arena_printf(mem, REALM_DRILL_SERVICES BYTES_FMT, BYTES_ARG(service)))
+
+/* Names of the realm's services that take part. */
+struct troupe {
+    const struct bytes *names;
+    uint32_t count;
+    struct arena *mem;
+};
+
+static bool is_in(const struct troupe *of, struct bytes service)
+{
+    return patterns_match(of->names, of->count, service);
+}
+
+/* ---- what is started ---- */
+
+/* It speaks of those that run beside. */
+static struct bytes name_in_drill(const void *troupe, struct bytes name)
+{
+    const struct troupe *of = troupe;
+
+    return is_in(of, name) ? NAME(name, of->mem) : name;
+}
+
+static struct service_spec write_spec(const struct troupe *of, const struct service_spec *from,
+                                      uint32_t count)
+{
+    struct rewording how = {.name_of = name_in_drill, .arg = of, .mem = of->mem};
+    struct service_spec spec = reword_spec(&how, from);
+    struct pair *env = arena_array(of->mem, spec.env_n + 1, sizeof(*env));
+
+    for (uint32_t i = 0; i < spec.env_n; i++)
+        env[i] = spec.env[i];
+    if (spec.env_n < SERVICE_SPEC_ENV_MAX_ITEMS)
+        env[spec.env_n++] = (struct pair){bytes_str("KITH_DRILL"), bytes_str("1")};
+    spec.env = env;
+    spec.name = NAME(from->name, of->mem);
+    spec.count = count;
+    ingress_names_set(&spec.mesh, NULL, 0);
+    spec.mesh.path = spec.mesh.certificate = (struct bytes){0};
+    spec.mesh.no_redirect = false;
+    spec.abroad = (struct abroad_spec){0};
+    return spec;
+}
+
+/* In place of the realm's services, as they are to run there, jobs and those that are stopped left out. */
+static void write_specs(struct control *c, struct turn *t, const struct realm *of,
+                        struct apply *ret, struct arena *mem)
+{
+    const struct catalog *catalog = &c->context.catalog;
+    struct service_spec *specs = arena_array(mem, APPLY_SPECS_MAX_ITEMS, sizeof(*specs));
+    struct bytes *names = arena_array(mem, APPLY_SPECS_MAX_ITEMS, sizeof(*names));
+    uint32_t *counts = arena_array(mem, APPLY_SPECS_MAX_ITEMS, sizeof(*counts)), n = 0;
+    struct service_row says;
+    struct wire_error err;
+    struct service *s;
+
+    SERVICES_FOREACH(s, catalog)
+    {
+        const struct row *row = state_get(t->state, TABLE_ID_SERVICE, ulid_bytes(&s->id));
+        const struct service_spec *spec = service_spec(catalog, s);
+
+        if (!row || !spec || s->job || n == APPLY_SPECS_MAX_ITEMS ||
+            !realm_has(&of->row, s->row.name) || service_row_decode(&says, row->value, mem, &err) ||
+            says.desired != DESIRED_RUNNING)
+            continue;
+        specs[n] = *spec;
+        names[n] = spec->name;
+        counts[n++] = s->counted ? s->count.count : spec->count;
+    }
+    struct troupe all = {.names = names, .count = n, .mem = mem};
+
+    for (uint32_t i = 0; i < n; i++)
+        specs[i] = write_spec(&all, &specs[i], counts[i]);
+    ret->specs = specs;
+    ret->specs_n = n;
+}
+
+static void copy_keys(struct context *c, struct turn *t, const struct realm *of, struct arena *mem)
+{
+    for (uint32_t i = 0; i < of->row.keys_n; i++) {
+        struct bytes prefix = of->row.keys[i];
+
+        for (const struct row *row = state_first(t->state, TABLE_ID_KEY, prefix); row;
+             row = state_next(t->state, row, prefix)) {
+            struct bytes key =
+                bytes_str(arena_printf(mem, REALM_DRILL_KEYS BYTES_FMT, BYTES_ARG(row->key)));
+
+            if (key.len <= PUT_REALM_KEYS_MAX)
+                (void)context_put(c, t, TABLE_ID_KEY, key, arena_bytes(mem, row->value),
+                                  /* major= */ 0);
+        }
+    }
+}
+
+/* ---- asked for ---- */
+
+/* A name that the drill is to have is taken; NULL: none is. */
+static const char *taken(struct control *c, struct turn *t, const struct realm *of,
+                         struct arena *mem)
+{
+    struct realm_row during = of->row;
+    struct service *s;
+
+    during.drill_until_ms = 1;
+    SERVICES_FOREACH(s, &c->context.catalog)
+    {
+        if (s->known && realm_drills(&during, s->row.name))
+            return arena_printf(mem,
+                                "the drill needs the service name " BYTES_FMT ", which is in use",
+                                BYTES_ARG(s->row.name));
+    }
+    for (uint32_t i = 0; i < of->row.keys_n; i++) {
+        struct bytes prefix =
+            bytes_str(arena_printf(mem, REALM_DRILL_KEYS BYTES_FMT, BYTES_ARG(of->row.keys[i])));
+
+        if (state_first(t->state, TABLE_ID_KEY, prefix) ||
+            prefixes_match(of->row.keys, of->row.keys_n, prefix))
+            return arena_printf(mem,
+                                "the drill needs the key prefix " BYTES_FMT ", which is in use",
+                                BYTES_ARG(prefix));
+    }
+    return NULL;
+}
+
+static const char *refusal(struct control *c, struct turn *t, const struct take_realm *request,
+                           const struct realm *of, struct arena *mem)
+{
+    if (request->lost)
+        return "a drill is not a takeover: omit --lost";
+    if (request->drill_ms < 0 || request->drill_ms > LONGEST)
+        return "a drill lasts at most one day";
+    if (of->row.active)
+        return arena_printf(
+            mem, "the realm is active here: run the drill in the standby cluster " BYTES_FMT,
+            BYTES_ARG(of->row.bridge));
+    if (!of->row.epoch)
+        return "this cluster has no copy of the realm yet";
+    return of->row.drill_until_ms ? NULL : taken(c, t, of, mem);
+}
+
+static void begin(struct control *c, struct turn *t, const struct incoming *in, struct realm *of,
+                  const struct take_realm *request, struct arena *mem)
+{
+    struct apply all = {0};
+    struct incoming apply = *in;
+    struct buf payload = {0};
+    int64_t now_ms = t->wall_us / KITH_MS;
+
+    write_specs(c, t, of, &all, mem);
+    if (!all.specs_n) {
+        turn_fail(t, in, FAIL_CODE_REJECTED, "it has no services that could be started");
+        return;
+    }
+    of->row.drill_ms = now_ms;
+    of->row.drill_until_ms = now_ms + request->drill_ms;
+    of->row.drill_took_ms = 0;
+    of->row.drill_behind_ms = of->row.equal ? 0 : (uint64_t)(now_ms - of->row.since_ms);
+    (void)realms_put(&c->context, t, of); /* from now on these names are the drill's */
+    copy_keys(&c->context, t, of, mem);
+    apply_encode(&payload, &all);
+    apply.payload = buf_bytes(&payload);
+    command_apply(c, t, &apply);
+    buf_deinit(&payload);
+    if (catalog_find(&c->context.catalog, all.specs[0].name))
+        return;
+    drills_drop_keys(&c->context, t, of); /* it was refused */
+    of->row.drill_ms = of->row.drill_until_ms = 0;
+    (void)realms_put(&c->context, t, of);
+}
+
+/* One that goes on ends sooner, or later. */
+static void prolong(struct control *c, struct turn *t, const struct incoming *in, struct realm *of,
+                    const struct take_realm *request, struct arena *mem)
+{
+    struct changed says = {.command = turn_ulid(t)};
+    struct buf out = {0};
+
+    of->row.drill_until_ms = t->wall_us / KITH_MS + request->drill_ms;
+    says.text = bytes_str(
+        arena_printf(mem, "the drill ends in %lld s", (long long)(request->drill_ms + 999) / 1000));
+    changed_encode(&out, &says);
+    if (realms_put(&c->context, t, of))
+        turn_fail(t, in, FAIL_CODE_NOT_READY, "this host cannot store the change now");
+    else
+        turn_reply(t, in, WIRE_CHANGED, buf_bytes(&out), state_unstored(t->state));
+    buf_deinit(&out);
+}
+
+bool drill_take(struct control *c, struct turn *t, const struct incoming *in)
+{
+    struct arena mem = {0};
+    struct take_realm request;
+    struct wire_error err;
+    struct realm of;
+    bool drills = !take_realm_decode(&request, in->payload, &mem, &err) && request.drill_ms &&
+                  realm_rows_find(t->state, request.name, &of, &mem);
+
+    if (drills) {
+        const char *why = refusal(c, t, &request, &of, &mem);
+
+        if (why)
+            turn_fail(t, in, FAIL_CODE_REJECTED, "%s", why);
+        else if (of.row.drill_until_ms)
+            prolong(c, t, in, &of, &request, &mem);
+        else
+            begin(c, t, in, &of, &request, &mem);
+    }
+    arena_deinit(&mem);
+    return drills;
+}

@@ -1,0 +1,304 @@
+#include "core/control/commands/dry_run.h"
+
+#include "core/control/catalog/versions.h"
+#include "core/control/commands/batches.h"
+#include "core/control/commands/command_history.h"
+#include "core/control/commands/draft.h"
+#include "core/control/commands/stay.h"
+#include "core/control/control_internal.h"
+#include "core/state/cordon_rows.h"
+#include "core/state/journal.h"
+#include "core/state/merge.h"
+#include "core/wire/frame.h"
+
+/* ---- the copy ---- */
+
+static void copy_table(struct dry_run *r, enum table_id table)
+{
+    struct row row = {0};
+
+    while (state_walk(r->real_state, table, &row))
+        (void)state_load(r->turn.state, row.record);
+}
+
+/* With what was deleted: a row that is written again has to win over that. */
+static void copy_held(struct dry_run *r, enum table_id table, const char *prefix)
+{
+    const struct row *row = state_first_held(r->real_state, table, bytes_str(prefix));
+
+    for (; row; row = state_next_held(r->real_state, row, bytes_str(prefix)))
+        (void)state_load(r->turn.state, row->record);
+}
+
+static void read_copy(struct dry_run *r)
+{
+    struct context *c = &r->control->context;
+    struct state *state = r->turn.state;
+    struct row row = {0};
+
+    while (state_walk(state, TABLE_ID_NAME, &row))
+        catalog_row(&c->catalog, state, &row, r->turn.now_us);
+    for (row = (struct row){0}; state_walk(state, TABLE_ID_SERVICE, &row);)
+        catalog_row(&c->catalog, state, &row, r->turn.now_us);
+    for (row = (struct row){0}; state_walk(state, TABLE_ID_CLUSTER, &row);)
+        stay_row(r->control, &r->turn, &row);
+    for (row = (struct row){0}; state_walk(state, TABLE_ID_ALERT, &row);)
+        rests_row(&c->resting, state, row.key);
+}
+
+void dry_run_init(struct dry_run *r, const struct context *real, const struct turn *t)
+{
+    static const enum table_id tables[] = {
+        TABLE_ID_SERVICE, TABLE_ID_SPEC,  TABLE_ID_VERSION, TABLE_ID_COUNT, TABLE_ID_REALM,
+        TABLE_ID_DATA,    TABLE_ID_BATCH, TABLE_ID_SECRET,  TABLE_ID_ROLE,  TABLE_ID_STACK};
+    struct state_config config = {.cluster = t->post->cluster,
+                                  .self = real->self,
+                                  .incarnation = state_incarnation(t->state)};
+
+    *r = (struct dry_run){.real = real, .real_state = t->state, .turn = *t, .post = *t->post};
+    r->turn.state = state_new(&config);
+    r->turn.journal = journal_new();
+    r->turn.out = &r->out;
+    r->turn.post = &r->post;
+    r->control = control_new(real->catalog.members);
+    r->control->context.self = r->control->context.catalog.self = real->self;
+    state_clock(r->turn.state, t->wall_us, t->now_us);
+    for (size_t k = 0; k < sizeof(tables) / sizeof(tables[0]); k++)
+        copy_table(r, tables[k]);
+    copy_held(r, TABLE_ID_NAME, "");
+    copy_held(r, TABLE_ID_CLUSTER, DRAINED_PREFIX);
+    copy_held(r, TABLE_ID_ALERT, RESTING_PREFIX);
+    read_copy(r);
+}
+
+void dry_run_deinit(struct dry_run *r)
+{
+    control_free(r->control);
+    state_free(r->turn.state);
+    journal_free(r->turn.journal);
+    effects_deinit(&r->out);
+    arena_deinit(&r->mem);
+}
+
+/* Unless the copy has something of that key already. */
+static void copy_row(struct dry_run *r, struct content *content)
+{
+    struct row row;
+
+    content_read(content, &row);
+    if (state_held(r->turn.state, row.table, row.key) || state_load(r->turn.state, row.record))
+        return;
+    catalog_row(&r->control->context.catalog, r->turn.state,
+                state_get(r->turn.state, row.table, row.key), r->turn.now_us);
+}
+
+/* `host`: only the slots that are there, and no instances; NULL: all. */
+static void copy_slots(struct dry_run *r, const struct service *real, const struct ulid *host)
+{
+    struct placement *p;
+    const struct instance *i;
+
+    if (!real)
+        return;
+    TREE_FOREACH_FROM(p, placement_tree, service_placements(real))
+    {
+        if (!host || ulid_equal(&p->row.node, host))
+            copy_row(r, p->content);
+    }
+    INSTANCES_FOREACH (i, service_instances(host ? NULL : real))
+        copy_row(r, i->content);
+}
+
+/* Returns how many steps it has. */
+static uint32_t copy_command(struct dry_run *r, const struct ulid *id)
+{
+    const struct row *row = state_get(r->real_state, TABLE_ID_COMMAND, ulid_bytes(id));
+    struct command_row command;
+
+    if (!row || !command_read(r->real_state, id, &command, &r->mem))
+        return 0;
+    (void)state_load(r->turn.state, row->record);
+    for (uint32_t k = 0; k < command.services_n; k++)
+        copy_slots(r, catalog_get(&r->real->catalog, &command.services[k]), /* host= */ NULL);
+    return command.steps;
+}
+
+static void copy_for_change(struct dry_run *r, const struct change *change)
+{
+    const struct catalog *real = &r->real->catalog;
+    const struct member *host = change->node.len ? members_find(real->members, change->node) : NULL;
+    const struct service *s = catalog_find(&r->control->context.catalog, change->service);
+    uint32_t steps = change->kind == COMMAND_KIND_UNDO ? copy_command(r, &change->command) : 0;
+
+    copy_slots(r, s ? catalog_get(real, &s->id) : NULL, /* host= */ NULL);
+    for (uint32_t k = 0; k < steps; k++) {
+        struct ulid id = draft_derive(&change->command, DERIVED_STEP, k);
+
+        (void)copy_command(r, &id);
+    }
+    if (!host)
+        return;
+    SERVICES_FOREACH(s, real)
+    copy_slots(r, s, &host->id);
+}
+
+/* ---- commands ---- */
+
+/* What the command was answered. */
+static bool take_answer(struct dry_run *r, struct bytes *ret_text)
+{
+    const struct effect *e = r->out.count ? &r->out.items[r->out.count - 1] : NULL;
+    struct changed changed;
+    struct failed failed;
+    struct wire_error err;
+    struct frame frame;
+    bool read = e && e->kind == EFFECT_REPLY &&
+                !frame_unpack(&frame, arena_bytes(&r->mem, e->reply.frame), &r->post.cluster, &err);
+    bool done = read && frame.envelope.kind == WIRE_CHANGED &&
+                !changed_decode(&changed, frame.payload, &r->mem, &err);
+
+    if (done)
+        *ret_text = changed.text;
+    else if (read && !failed_decode(&failed, frame.payload, &r->mem, &err))
+        *ret_text = failed.text;
+    else
+        *ret_text = bytes_str("there was no response");
+    effects_reset(&r->out);
+    return done;
+}
+
+static void submit(struct dry_run *r, const struct batch_row *batch, const struct batch_step *step,
+                   const struct ulid *id, const struct command_terms *terms)
+{
+    struct incoming in = {.who = {.kind = batch->author_kind, .name = batch->author},
+                          .envelope = &r->envelope,
+                          .route = 1};
+
+    r->envelope.trace = batch->trace;
+    if (step->change) {
+        struct change change = *step->change;
+
+        change.id = *id;
+        change.ack = (struct ack){0};
+        command_take_change(r->control, &r->turn, &in, &change, terms);
+    } else {
+        struct apply apply = {.id = *id, .specs = step->specs, .specs_n = step->specs_n};
+
+        command_take_apply(r->control, &r->turn, &in, &apply, terms);
+    }
+}
+
+/* Its local names become the ids of these steps. */
+static struct command_terms terms_of(struct dry_run *r, const struct batch_row *batch, uint32_t k)
+{
+    const struct batch_step *step = &batch->batch.steps[k];
+    struct ulid *depends = arena_array(&r->mem, step->after_n + step->depends_n, sizeof(*depends));
+    struct command_terms ret = {.cause = batch->batch.id, .depends = depends, .step = step->name};
+
+    for (uint32_t j = 0; j < step->after_n; j++)
+        depends[ret.depends_n++] =
+            draft_derive(&batch->batch.id, DERIVED_STEP, batch_find(&batch->batch, step->after[j]));
+    for (uint32_t j = 0; j < step->depends_n; j++)
+        depends[ret.depends_n++] = step->depends[j];
+    return ret;
+}
+
+/* It speaks of its service by the name that this has now; of one that is gone, by the name that was written. */
+static struct batch_step bound(struct dry_run *r, const struct batch_step *step)
+{
+    const struct service *s = catalog_get(&r->control->context.catalog, &step->service);
+    struct batch_step ret = *step;
+
+    if (step->change && s && s->known) {
+        struct change *change = arena_alloc(&r->mem, sizeof(*change));
+
+        *change = *step->change;
+        change->service = arena_bytes(&r->mem, s->row.name);
+        ret.change = change;
+    }
+    return ret;
+}
+
+/* Why it is not as the step expects; empty: it is. */
+static struct bytes unexpected(struct dry_run *r, const struct batch_step *step)
+{
+    struct bytes name = step->change ? step->change->service : step->specs[0].name;
+    const struct service *s = catalog_named(&r->control->context.catalog, name);
+    struct ulid is = s ? version_last_change(r->turn.state, &s->id).command : (struct ulid){0};
+
+    if (!step->expects ||
+        (s ? ulid_equal(&is, &step->version) && !ulid_is_zero(&is) : ulid_is_zero(&step->version)))
+        return (struct bytes){0};
+    if (!s)
+        return bytes_str(arena_printf(&r->mem, "there is no service " BYTES_FMT, BYTES_ARG(name)));
+    return bytes_str(arena_printf(
+        &r->mem, BYTES_FMT " has the version %s, and %s was expected", BYTES_ARG(name),
+        ulid_text(&is).s, ulid_is_zero(&step->version) ? "none" : ulid_text(&step->version).s));
+}
+
+void dry_run_pass(struct dry_run *r, const struct batch_row *batch, uint32_t k,
+                  enum command_state state, struct bytes why)
+{
+    struct ulid id = draft_derive(&batch->batch.id, DERIVED_STEP, k);
+    struct command_terms terms = terms_of(r, batch, k);
+
+    terms.passed = state;
+    terms.why = why;
+    submit(r, batch, &batch->batch.steps[k], &id, &terms);
+    effects_reset(&r->out);
+}
+
+bool dry_run_step(struct dry_run *r, const struct batch_row *batch, uint32_t k,
+                  struct bytes *ret_text)
+{
+    struct ulid id = draft_derive(&batch->batch.id, DERIVED_STEP, k);
+    struct batch_step step = bound(r, &batch->batch.steps[k]);
+    struct command_terms terms = terms_of(r, batch, k);
+
+    if (step.change)
+        copy_for_change(r, step.change);
+    for (uint32_t j = 0; j < step.specs_n; j++)
+        copy_for_change(r, &(struct change){.service = step.specs[j].name});
+    *ret_text = unexpected(r, &step);
+    if (!ret_text->len) {
+        submit(r, batch, &step, &id, &terms);
+        if (take_answer(r, ret_text))
+            return true;
+    }
+    if (!state_get(r->turn.state, TABLE_ID_COMMAND, ulid_bytes(&id))) /* as for what is not found */
+        dry_run_pass(r, batch, k, COMMAND_STATE_REJECTED, *ret_text);
+    return false;
+}
+
+bool dry_run_undo(struct dry_run *r, const struct batch_row *batch, struct bytes *ret_text)
+{
+    struct change change = {.kind = COMMAND_KIND_UNDO, .command = batch->batch.id};
+    struct ulid id = draft_derive(&batch->batch.id, DERIVED_UNDO, 0);
+
+    copy_for_change(r, &change);
+    submit(r, batch, &(struct batch_step){.change = &change}, &id, &(struct command_terms){0});
+    return take_answer(r, ret_text);
+}
+
+uint32_t dry_run_records(struct dry_run *r, const struct bytes **ret, size_t *ret_bytes)
+{
+    const struct bytes *all;
+    size_t count = state_unpushed(r->turn.state, &all);
+    struct bytes *kept = arena_array(&r->mem, count, sizeof(*kept));
+    struct arena scratch = {0};
+    uint32_t n = 0;
+
+    *ret_bytes = 0;
+    for (size_t k = 0; k < count; k++) {
+        struct row row;
+
+        /* The copy knows of no process here, and would take this host's dropped data for gone. */
+        if (row_read(&row, all[k], &r->post.cluster, &scratch) || row.table == TABLE_ID_DATA)
+            continue;
+        kept[n++] = all[k];
+        *ret_bytes += all[k].len;
+    }
+    arena_deinit(&scratch);
+    *ret = kept;
+    return n;
+}

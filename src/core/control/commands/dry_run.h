@@ -1,0 +1,41 @@
+#ifndef KITH_CONTROL_DRY_RUN_H
+#define KITH_CONTROL_DRY_RUN_H
+/*
+ * Executes the commands of a batch on a copy of the registry, with the same code as all commands but without any
+ * effect. Their writes are discarded if the batch is only validated, and become a decision (decision.h) if it is
+ * executed.
+ *
+ * The copy has the definitions of all services, but slots and instances only for the services that the commands name.
+ * So its cost grows with the number of services, not of instances.
+ */
+#include "core/control/commands/command.h"
+#include "core/wire/gen/batch.h"
+
+struct dry_run {
+    const struct context *real;
+    const struct state *real_state;
+    struct control *control; /* of the copy */
+    struct turn turn;
+    struct effects out;
+    struct post post;
+    struct envelope envelope;
+    struct arena mem;
+};
+
+/* It lasts no longer than the turn, and does not move. */
+void dry_run_init(struct dry_run *r, const struct context *real, const struct turn *t);
+void dry_run_deinit(struct dry_run *r);
+
+/* Carries out a step, or refuses it. *ret_text says what it did or why not; in r->mem. */
+bool dry_run_step(struct dry_run *r, const struct batch_row *batch, uint32_t k,
+                  struct bytes *ret_text);
+/* Records that a step ends in this state without having been carried out. */
+void dry_run_pass(struct dry_run *r, const struct batch_row *batch, uint32_t k,
+                  enum command_state state, struct bytes why);
+/* Undoes the steps that were carried out; false: that is refused. *ret_text as above. */
+bool dry_run_undo(struct dry_run *r, const struct batch_row *batch, struct bytes *ret_text);
+
+/* The rows that were written until now, and how many bytes they have; in r->mem. Returns how many. */
+uint32_t dry_run_records(struct dry_run *r, const struct bytes **ret, size_t *ret_bytes);
+
+#endif

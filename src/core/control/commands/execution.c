@@ -1,0 +1,387 @@
+#include "core/control/commands/execution.h"
+
+#include "core/control/catalog/service_status.h"
+#include "core/control/commands/batches.h"
+#include "core/control/commands/command_history.h"
+#include "core/control/commands/decision.h"
+#include "core/control/commands/draft.h"
+#include "core/control/commands/dry_run.h"
+#include "core/control/commands/revert.h"
+#include "core/control/control_internal.h"
+
+#include <string.h>
+
+#define FULL_BYTES  65536u /* of records: further steps are left to the next decision */
+#define EVENT_ENDED 2u     /* after proposed and accepted */
+#define TOO_MUCH    "it makes more changes than a batch allows"
+#define LEFT_OUT    "left out: " /* begins the reason of a step that ends because of another one */
+
+/* A step that has to end before any other begins: it was found out in an attempt that was thrown away. */
+struct setback {
+    bool there;
+    uint32_t step; /* steps_n: the undo */
+    enum command_state state;
+    struct bytes why;
+};
+
+struct execution {
+    const struct context *context;
+    struct turn *turn;
+    const struct batch_row *row;
+    const struct submit_batch *batch;
+    uint8_t states[SUBMIT_BATCH_STEPS_MAX_ITEMS];
+    struct dry_run play;
+    bool plays; /* the rehearsal has begun: there is something to decide */
+    bool began; /* a step was carried out in it */
+    bool over;
+    struct setback setback;
+    struct arena *mem;
+};
+
+static struct dry_run *play(struct execution *x)
+{
+    if (!x->plays)
+        dry_run_init(&x->play, x->context, x->turn);
+    x->plays = true;
+    return &x->play;
+}
+
+static size_t written(struct execution *x)
+{
+    const struct bytes *records;
+    size_t bytes = 0;
+
+    if (x->plays && dry_run_records(&x->play, &records, &bytes) > DECISION_ROW_RECORDS_MAX_ITEMS)
+        return SIZE_MAX;
+    return bytes;
+}
+
+static void end(struct execution *x, const struct ulid *id, enum command_state state,
+                struct bytes why)
+{
+    struct dry_run *r = play(x);
+
+    draft_event(&r->control->context, &r->turn, id, EVENT_ENDED, state, why);
+}
+
+static bool is_late(const struct execution *x, uint32_t k)
+{
+    return x->turn->wall_us / KITH_MS >= batch_deadline_ms(x->row, k);
+}
+
+/* The first step that did not take effect; steps_n: none. */
+static uint32_t first_failure(const struct execution *x)
+{
+    uint32_t k = 0;
+
+    while (k < x->batch->steps_n && x->states[k] <= COMMAND_STATE_DONE)
+        k++;
+    return k;
+}
+
+static bool is_undone(const struct execution *x)
+{
+    return x->batch->on_failure == ON_FAILURE_UNDO && first_failure(x) < x->batch->steps_n;
+}
+
+/* ---- steps that run ---- */
+
+/* What a step applied to be run once is not done while it runs, as for those that need it. */
+static enum command_state state_of_work(const struct execution *x, const struct batch_step *step,
+                                        struct bytes *why)
+{
+    const struct catalog *c = &x->context->catalog;
+
+    for (uint32_t k = 0; k < step->specs_n; k++) {
+        const struct service *s = catalog_named(c, step->specs[k].name);
+
+        if (!s || s->job || !service_works(c, s))
+            continue;
+        if (service_finished(s, /* well= */ false) > service_finished(s, /* well= */ true)) {
+            *why = bytes_str("its one-time run has failed");
+            return COMMAND_STATE_FAILED;
+        }
+        if (service_finished(s, /* well= */ true) < service_wanted(c, s))
+            return COMMAND_STATE_RUNNING;
+    }
+    return COMMAND_STATE_DONE;
+}
+
+static void follow(struct execution *x, uint32_t k)
+{
+    struct ulid id = draft_derive(&x->batch->id, DERIVED_STEP, k);
+    struct bytes why;
+    enum command_state state = watch_outcome(x->context, x->turn->state, &id, &why);
+
+    if (state == COMMAND_STATE_DONE || state == COMMAND_STATE_RUNNING) {
+        enum command_state work = state_of_work(x, &x->batch->steps[k], &why);
+
+        state = work == COMMAND_STATE_DONE ? state : work;
+    }
+    bool hopeless = false;
+    struct bytes obstacle = state == COMMAND_STATE_RUNNING
+                                ? watch_obstacle(x->context, x->turn->state, &id, &hopeless, x->mem)
+                                : (struct bytes){0};
+
+    if (hopeless)
+        why = obstacle;
+    else if (state == COMMAND_STATE_RUNNING && is_late(x, k))
+        why = bytes_str(
+            arena_printf(x->mem, "it started, but did not take effect by its deadline%s" BYTES_FMT,
+                         obstacle.len ? ": " : "", BYTES_ARG(obstacle)));
+    else if (state == COMMAND_STATE_RUNNING && is_undone(x))
+        why = bytes_str(LEFT_OUT "it had started when another command failed");
+    else if (state == COMMAND_STATE_RUNNING)
+        return;
+    x->states[k] = (uint8_t)(state == COMMAND_STATE_DONE ? state : COMMAND_STATE_FAILED);
+    end(x, &id, x->states[k], why);
+}
+
+/* ---- steps that wait ---- */
+
+static enum command_state state_of_other(const struct execution *x, const struct ulid *id)
+{
+    struct arena mem = {0};
+    struct command_info info;
+    struct bytes why;
+    bool known = command_look(x->context, x->turn->state, id, &info, &mem);
+
+    arena_deinit(&mem);
+    if (!known)
+        return COMMAND_STATE_PROPOSED;
+    if (info.state != COMMAND_STATE_ACCEPTED || info.kind == COMMAND_KIND_BATCH)
+        return info.state;
+    return watch_outcome(x->context, x->turn->state, id,
+                         &why); /* its peer may have given up on it */
+}
+
+/* DONE: all that it depends on is. Else the state of one that is not, a failed one first, and its name. */
+static enum command_state dependencies(struct execution *x, uint32_t k, const char **ret_name)
+{
+    const struct batch_step *step = &x->batch->steps[k];
+    enum command_state ret = COMMAND_STATE_DONE;
+
+    for (uint32_t j = 0; j < step->after_n + step->depends_n && ret <= COMMAND_STATE_DONE; j++) {
+        const struct ulid *other = j < step->after_n ? NULL : &step->depends[j - step->after_n];
+        uint32_t own = other ? 0 : batch_find(x->batch, step->after[j]);
+        enum command_state state = other ? state_of_other(x, other) : x->states[own];
+
+        if (state == COMMAND_STATE_DONE)
+            continue;
+        ret = state;
+        *ret_name = other ? arena_printf(x->mem, "the command %s", ulid_text(other).s)
+                          : batch_step_name(x->batch, own, x->mem);
+    }
+    return ret;
+}
+
+static void set_back(struct execution *x, uint32_t k, enum command_state state, struct bytes why)
+{
+    x->setback = (struct setback){true, k, state, arena_bytes(x->mem, why)};
+}
+
+/* Where it is all or nothing, what began in the same decision had better not begin at all. */
+static void note_failure(struct execution *x, uint32_t k, enum command_state state,
+                         struct bytes why)
+{
+    x->states[k] = (uint8_t)state;
+    if (x->began && x->batch->on_failure == ON_FAILURE_UNDO)
+        set_back(x, k, state, why);
+}
+
+static void pass(struct execution *x, uint32_t k, enum command_state state, const char *why)
+{
+    dry_run_pass(play(x), x->row, k, state, bytes_str(why));
+    note_failure(x, k, state, bytes_str(why));
+}
+
+static void carry_out(struct execution *x, uint32_t k)
+{
+    struct bytes text;
+
+    if (!dry_run_step(play(x), x->row, k, &text)) {
+        note_failure(x, k, COMMAND_STATE_REJECTED, text);
+        return;
+    }
+    x->states[k] = COMMAND_STATE_RUNNING;
+    x->began = true;
+    if (written(x) > DECISION_BYTES_MAX)
+        set_back(x, k, COMMAND_STATE_REJECTED, bytes_str(TOO_MUCH));
+}
+
+static void consider(struct execution *x, uint32_t k)
+{
+    const char *other = NULL;
+    enum command_state needed = dependencies(x, k, &other);
+    uint32_t failure = first_failure(x);
+
+    if (needed > COMMAND_STATE_DONE)
+        pass(x, k, COMMAND_STATE_REJECTED,
+             arena_printf(x->mem, "%sit depends on %s, which did not take effect",
+                          failure < x->batch->steps_n ? LEFT_OUT : "", other));
+    else if (failure < x->batch->steps_n && x->batch->on_failure != ON_FAILURE_CONTINUE)
+        pass(x, k, COMMAND_STATE_REJECTED, LEFT_OUT "another command in its batch failed");
+    else if (is_late(x, k))
+        pass(x, k, COMMAND_STATE_EXPIRED,
+             other ? arena_printf(x->mem, "its deadline passed while it waited for %s", other)
+                   : "its deadline passed before an executor with a majority could start it");
+    else if (needed == COMMAND_STATE_DONE)
+        carry_out(x, k);
+}
+
+/* ---- the end ---- */
+
+/* Appends why the batch failed: by the first step that did so for a reason of its own. Returns that one's state. */
+static enum command_state say_failure(struct execution *x, struct buf *text)
+{
+    for (uint32_t k = first_failure(x); k < x->batch->steps_n; k++) {
+        struct ulid id = draft_derive(&x->batch->id, DERIVED_STEP, k);
+        struct command_info info;
+
+        if (x->states[k] <= COMMAND_STATE_DONE ||
+            !command_look(x->context, x->turn->state, &id, &info, x->mem))
+            continue;
+        struct bytes why = command_last_word(&info);
+
+        if (!bytes_starts(why, bytes_str(LEFT_OUT))) {
+            buf_printf(text, "%s: " BYTES_FMT, batch_step_name(x->batch, k, x->mem),
+                       BYTES_ARG(why));
+            return x->states[k];
+        }
+    }
+    buf_str(text, "one of its commands did not take effect");
+    return COMMAND_STATE_FAILED;
+}
+
+static uint32_t count_begun(const struct execution *x)
+{
+    uint32_t count = 0;
+
+    for (uint32_t k = 0; k < x->batch->steps_n; k++)
+        count += x->states[k] == COMMAND_STATE_DONE || x->states[k] == COMMAND_STATE_FAILED;
+    return count;
+}
+
+static void undo_all(struct execution *x, const struct setback *known, struct buf *text)
+{
+    struct bytes said = known->why;
+    bool done = !known->there && dry_run_undo(play(x), x->row, &said);
+    const uint8_t *list_end =
+        bytes_starts(said, bytes_str(REVERT_BUT)) ? memchr(said.data, ';', said.len) : NULL;
+
+    if (done && list_end)
+        buf_printf(text, "; the batch was undone, %.*s", (int)(list_end - said.data),
+                   (const char *)said.data);
+    else if (done)
+        buf_str(text, "; the whole batch was undone");
+    else if (bytes_starts(said, bytes_str(REVERT_NOTHING)))
+        buf_str(text, "; nothing has changed");
+    else
+        buf_printf(text, "; the batch could NOT be undone: " BYTES_FMT, BYTES_ARG(said));
+    if (written(x) > DECISION_BYTES_MAX)
+        set_back(x, x->batch->steps_n, COMMAND_STATE_FAILED, bytes_str(TOO_MUCH));
+}
+
+static void finish(struct execution *x, const struct setback *known)
+{
+    enum command_state state = COMMAND_STATE_DONE;
+    uint32_t begun = count_begun(x);
+    struct buf text = {0};
+
+    /* A higher major, so that it also wins over the same batch taken later by a peer that was cut off. */
+    (void)state_delete(play(x)->turn.state, TABLE_ID_BATCH, ulid_bytes(&x->batch->id),
+                       /* major= */ 1);
+    if (first_failure(x) == x->batch->steps_n) {
+        buf_str(&text, "all of its commands are in effect");
+    } else {
+        bool expired = say_failure(x, &text) == COMMAND_STATE_EXPIRED && !begun;
+
+        state = expired ? COMMAND_STATE_EXPIRED : COMMAND_STATE_FAILED;
+        if (!begun)
+            buf_str(&text, "; nothing was done");
+        else if (is_undone(x))
+            undo_all(x, known, &text);
+        else
+            buf_printf(&text, "; %u of %u were executed, and remain in effect", begun,
+                       x->batch->steps_n);
+    }
+    end(x, &x->batch->id, state, buf_bytes(&text));
+    x->over = true;
+    buf_deinit(&text);
+}
+
+/* ---- one decision ---- */
+
+/* An undo goes by the rows of the steps, which may be on their way to an executor that has just taken over. */
+static bool has_all_rows(const struct execution *x)
+{
+    for (uint32_t k = 0; k < x->batch->steps_n; k++) {
+        struct ulid id = draft_derive(&x->batch->id, DERIVED_STEP, k);
+
+        if (!state_get(x->turn->state, TABLE_ID_COMMAND, ulid_bytes(&id)))
+            return x->turn->wall_us / KITH_MS >= batch_deadline_ms(x->row, k) + KITH_MIN / KITH_MS;
+    }
+    return true;
+}
+
+static void attempt(struct execution *x, const struct setback *known)
+{
+    uint32_t n = x->batch->steps_n, ended = 0;
+
+    if (known->there && known->step < n) {
+        dry_run_pass(play(x), x->row, known->step, known->state, known->why);
+        x->states[known->step] = (uint8_t)known->state;
+        return;
+    }
+    for (uint32_t k = 0; k < n; k++) {
+        if (x->states[k] == COMMAND_STATE_RUNNING)
+            follow(x, k);
+    }
+    for (uint32_t k = 0; k < n && !x->setback.there; k++) {
+        if (x->states[k] == COMMAND_STATE_PROPOSED && written(x) < FULL_BYTES)
+            consider(x, k);
+        ended += x->states[k] >= COMMAND_STATE_DONE;
+    }
+    if (ended == n && !x->plays && has_all_rows(x))
+        finish(x, known);
+}
+
+static bool propose(struct control *c, struct turn *t, const struct decision_row *last,
+                    const struct batch_row *row, struct setback *setback, struct arena *mem)
+{
+    const struct batch_progress *so_far = decision_progress(last, &row->batch.id);
+    struct execution x = {
+        .context = &c->context, .turn = t, .row = row, .batch = &row->batch, .mem = mem};
+
+    if (so_far)
+        memcpy(x.states, so_far->states.data, so_far->states.len);
+    attempt(&x, setback);
+    *setback = x.setback;
+    if (x.plays && !x.setback.there) {
+        struct batch_progress progress = {row->batch.id,
+                                          bytes_of(x.states, x.over ? 0 : row->batch.steps_n)};
+        const struct bytes *records;
+        size_t bytes;
+        uint32_t records_n = dry_run_records(&x.play, &records, &bytes);
+
+        decision_propose(&c->store, &c->context, t, last, &progress, records, records_n);
+    }
+    if (x.plays)
+        dry_run_deinit(&x.play);
+    return x.plays && !x.setback.there;
+}
+
+bool execution_propose(struct control *c, struct turn *t, const struct decision_row *last,
+                       const struct ulid *batch)
+{
+    struct setback setback = {0};
+    struct arena mem = {0};
+    struct batch_row row;
+    bool proposed =
+        batch_read(t->state, batch, &row, &mem) && propose(c, t, last, &row, &setback, &mem);
+
+    if (setback.there)
+        proposed = propose(c, t, last, &row, &setback, &mem);
+    arena_deinit(&mem);
+    return proposed;
+}

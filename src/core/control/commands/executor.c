@@ -1,0 +1,105 @@
+#include "core/control/commands/executor.h"
+
+#include "core/control/commands/batches.h"
+#include "core/control/commands/decision.h"
+#include "core/control/commands/execution.h"
+#include "core/control/control_internal.h"
+
+#include <string.h>
+
+#define HOLD_MAX (10 * KITH_SEC) /* however many members come one after the other */
+
+void executor_row(struct control *c, struct turn *t, const struct row *row)
+{
+    struct executor *e = &c->executor;
+
+    /* A batch that comes while a proposal is under way waits for that. A moment passes in any case: the catalog has
+     * yet to hear of the records. */
+    if (row->table == TABLE_ID_DECISION || e->idle)
+        e->at_us = t->now_us + 1;
+    if (row->table == TABLE_ID_DECISION)
+        decision_take(&c->context, t);
+    e->idle = false;
+    c->context.dirty = true;
+}
+
+static bool is_executor(const struct context *c)
+{
+    struct ulid keeper;
+
+    return control_keys_keeper(c, &keeper) && ulid_equal(&keeper, &c->self);
+}
+
+/* The open batches in order of id, as many as may be open. Returns how many. */
+static uint32_t list_open(const struct state *state, const struct decision_row *last,
+                          struct ulid ret[BATCHES_MAX])
+{
+    struct row row = {0};
+    uint32_t n = 0;
+
+    while (n < BATCHES_MAX && state_walk(state, TABLE_ID_BATCH, &row)) {
+        memcpy(ret[n].b, row.key.data, sizeof(ret[n].b));
+        const struct batch_progress *p = decision_progress(last, &ret[n]);
+
+        n += !p || p->states.len;
+    }
+    return n;
+}
+
+/* True: something was proposed. */
+static bool propose(struct control *c, struct turn *t, const struct decision_row *last,
+                    const struct ulid *open, uint32_t n)
+{
+    uint32_t first = 0;
+
+    while (first < n && ulid_compare(&open[first], &c->executor.last) <= 0)
+        first++;
+    for (uint32_t k = 0; k < n; k++) {
+        const struct ulid *id = &open[(first + k) % n];
+
+        if (execution_propose(c, t, last, id)) {
+            c->executor.last = *id;
+            return true;
+        }
+    }
+    if (last->records_n)
+        decision_propose(&c->store, &c->context, t, last, /* progress= */ NULL, NULL, 0);
+    return last->records_n > 0;
+}
+
+static bool may_decide(const struct control *c, const struct turn *t,
+                       const struct decision_row *last)
+{
+    const struct context *x = &c->context;
+    kith_time held_us =
+        kith_time_min(c->place.joined_us + EXECUTOR_HOLD, c->place.joining_from_us + HOLD_MAX);
+
+    return t->now_us >= held_us && !x->halting && quorum_lives(quorum_of(&x->catalog)) &&
+           !state_clock_ahead(t->state) && !decision_is_unseen(last, t);
+}
+
+kith_time executor_settle(struct control *c, struct turn *t)
+{
+    struct executor *e = &c->executor;
+
+    if (e->idle)
+        return KITH_NEVER;
+    if (t->now_us < e->at_us)
+        return e->at_us;
+    struct arena mem = {0};
+    struct decision_row last = decision_read(t->state, &mem);
+    struct ulid open[BATCHES_MAX];
+    uint32_t n = list_open(t->state, &last, open);
+
+    e->idle = !n && !last.records_n;
+    if (e->idle)
+        ;
+    else if (!is_executor(&c->context))
+        e->at_us = t->now_us + 5 * EXECUTOR_LOOK;
+    else if (may_decide(c, t, &last) && propose(c, t, &last, open, n))
+        e->at_us = t->now_us + PROPOSER_TIME; /* or when the row comes */
+    else
+        e->at_us = t->now_us + EXECUTOR_LOOK;
+    arena_deinit(&mem);
+    return e->idle ? KITH_NEVER : e->at_us;
+}

@@ -1,0 +1,31 @@
+#ifndef KITH_CONTROL_EXECUTOR_H
+#define KITH_CONTROL_EXECUTOR_H
+/*
+ * Which host executes batches, and when. The executor is the first live voter by rendezvous hashing, which is also the
+ * proposer for keys. When it is lost, the next one takes over without a message, since all state is in the rows
+ * (decision.h). There is one executor for all batches, so only one of several commands that expect the same version
+ * takes effect.
+ *
+ * It decides about one batch at a time (execution.h), and only with a majority. A host that has just started or
+ * reconnected first waits to receive the other hosts' state.
+ */
+#include "core/state/state.h"
+#include "core/state/turn.h"
+
+#define EXECUTOR_LOOK (200 * KITH_MS)  /* how often steps that wait or run are looked at */
+#define EXECUTOR_HOLD (1500 * KITH_MS) /* after a member has come */
+
+struct control;
+
+struct executor {     /* a zeroed one is valid */
+    bool idle;        /* no batch is open, and the last decision has no records */
+    kith_time at_us;  /* nothing is looked at before */
+    struct ulid last; /* the batch that was decided about last: others come first */
+};
+
+/* A row of table batch or decision has come. */
+void executor_row(struct control *c, struct turn *t, const struct row *row);
+/* Returns when to come again. */
+kith_time executor_settle(struct control *c, struct turn *t);
+
+#endif

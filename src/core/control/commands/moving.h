@@ -1,0 +1,19 @@
+#ifndef KITH_CONTROL_MOVING_H
+#define KITH_CONTROL_MOVING_H
+/*
+ * The commands move, drain and undrain. A move is recorded as a request in the slot's placement, and a drain as a row
+ * of table cluster (stay.h). The coordinator and the two hosts decide the rest (core/control/host/handing.h).
+ */
+#include "core/control/commands/draft.h"
+#include "core/control/placement/balance.h"
+#include "core/wire/gen/client.h"
+
+struct context;
+
+void moving_move(struct draft *r, const struct change *request);
+void moving_drain(struct draft *r, const struct change *request, bool on);
+
+/* No slot of the service is to move any more, as seen here. */
+bool moving_is_over(const struct context *c, const struct ulid *service);
+
+#endif

@@ -1,0 +1,240 @@
+#include "core/control/commands/rename.h"
+
+#include "core/auth/access_text.h"
+#include "core/control/catalog/realm_rows.h"
+#include "core/control/commands/revise.h"
+#include "core/control/commands/rewrite_references.h"
+#include "core/control/commands/validate.h"
+#include "core/control/commands/validate_affinity.h"
+#include "core/control/control_internal.h"
+#include "core/control/placement/hold.h"
+#include "core/control/services/bus.h"
+#include "core/control/services/name_rules.h"
+#include "core/control/services/references.h"
+#include "lib/base/name_syntax.h"
+
+bool rename_is_free(struct draft *r, struct bytes name, const struct service *taker)
+{
+    const struct catalog *c = &r->control->context.catalog;
+    const struct service *owner = catalog_find(c, name), *holder;
+    const char *key;
+
+    if (!owner || owner == taker || bytes_equal(owner->row.name, name))
+        return true;
+    holder = references_holder(c, name, &key);
+    if (!holder)
+        return true;
+    const struct service_spec *spec = service_spec(c, owner);
+
+    buf_printf(&r->text, BYTES_FMT " is a previous name of " BYTES_FMT, BYTES_ARG(name),
+               BYTES_ARG(owner->row.name));
+    if (spec && hold_counts(spec) && bytes_equal(spec_data_dir(spec), name))
+        buf_printf(&r->text,
+                   ", whose data is stored under it: write " BYTES_FMT ", or choose another name",
+                   BYTES_ARG(owner->row.name));
+    else
+        buf_printf(&r->text,
+                   ", and " BYTES_FMT " still lists it under `%s:`. Write " BYTES_FMT
+                   ", or free the name with `kith registry migrate`",
+                   BYTES_ARG(holder->row.name), key, BYTES_ARG(owner->row.name));
+    return false;
+}
+
+/* ---- rename ---- */
+
+static bool is_among(const struct bytes *names, uint32_t n, struct bytes name)
+{
+    while (n > 0 && !bytes_equal(names[n - 1], name))
+        n--;
+    return n > 0;
+}
+
+static bool vet_allowed(struct draft *r, const struct service *s, struct bytes name)
+{
+    const struct catalog *c = &r->control->context.catalog;
+    const struct service *other;
+
+    SERVICES_FOREACH(other, c)
+    {
+        const struct service_spec *spec = service_spec(c, other);
+        const struct mesh_spec *m = spec && spec->mesh.allow_n ? &spec->mesh : NULL;
+
+        if (m && other == s) {
+            buf_str(
+                &r->text,
+                "it has `allow:`, and its callers' addresses depend on its name: apply it without `allow:` first");
+            return false;
+        }
+        if (m && validate_may(r->in->rights, ACCESS_RIGHT_RUN, other->row.name) &&
+            is_among(m->allow, m->allow_n, s->row.name) && !is_among(m->allow, m->allow_n, name)) {
+            buf_printf(&r->text,
+                       BYTES_FMT " allows it by its name: add " BYTES_FMT " to that list first",
+                       BYTES_ARG(other->row.name), BYTES_ARG(name));
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool vet_realms(struct draft *r, const struct service *s, struct bytes name)
+{
+    struct row row = {0};
+    struct realm of;
+
+    while (realm_rows_next(r->turn->state, &row, &of, &r->mem)) {
+        if (!realm_has(&of.row, s->row.name) && !realm_has(&of.row, name))
+            continue;
+        buf_printf(&r->text, "the realm " BYTES_FMT " shares it with another cluster by its name",
+                   BYTES_ARG(of.name));
+        return false;
+    }
+    return true;
+}
+
+static bool vet_roles(struct draft *r, const struct service *s, struct bytes name)
+{
+    struct authority_verdict by;
+    struct arena mem = {0};
+    struct role_row role;
+    struct wire_error err;
+    bool held = false, by_new = false;
+
+    for (struct row row = {0}; !held && state_walk(r->turn->state, TABLE_ID_ROLE, &row);) {
+        arena_reset(&mem);
+        held = role_row_decode(&role, row.value, &mem, &err) == 0 &&
+               (name_rules_escape(&role, s->row.name, name, &by) ||
+                (by_new = name_rules_escape(&role, name, s->row.name, &by)));
+    }
+    if (held) {
+        buf_printf(&r->text, "the role " BYTES_FMT " restricts it by its %sname (",
+                   BYTES_ARG(by.role), by_new ? "new " : "");
+        access_print_rule(&r->text, &by.rule);
+        buf_printf(&r->text, "): give that role the same rule for service:" BYTES_FMT " first",
+                   BYTES_ARG(by_new ? s->row.name : name));
+    }
+    arena_deinit(&mem);
+    return !held;
+}
+
+bool rename_validate(struct draft *r, const struct service *s, struct bytes name)
+{
+    const struct catalog *c = &r->control->context.catalog;
+    const struct service_spec *spec = service_spec(c, s);
+    size_t said = r->text.len;
+
+    if (!label_ok(name))
+        buf_str(&r->text, VALIDATE_NAME_RULE);
+    else if (spec && spec->stack.name.len)
+        buf_str(&r->text,
+                "a service of a stack cannot be renamed: change its name in the stack's file");
+    else if (bytes_equal(s->row.name, name))
+        buf_str(&r->text, "it already has that name");
+    else if (catalog_named(c, name))
+        buf_printf(&r->text, "the service " BYTES_FMT " already exists", BYTES_ARG(name));
+    else if (bytes_equal_str(s->row.name, BUS_SERVICE) || bytes_equal_str(name, BUS_SERVICE))
+        buf_str(&r->text, "the message bus must have the name " BUS_SERVICE);
+    else if (!catalog_find(c, name) && spec && references_have(spec, name))
+        buf_printf(&r->text, "it refers to " BYTES_FMT ", and would then refer to itself",
+                   BYTES_ARG(name));
+    else if (!catalog_find(c, name) && validate_closes_cycle(c, s, name))
+        buf_printf(&r->text,
+                   "one of its dependencies needs a service " BYTES_FMT ": that would be a cycle",
+                   BYTES_ARG(name));
+    else if (!catalog_find(c, name) && spec && validate_affinity_closes_cycle(c, spec, name))
+        buf_printf(&r->text,
+                   "a service in its place.with waits for a service " BYTES_FMT
+                   ": that would be a cycle",
+                   BYTES_ARG(name));
+    return r->text.len == said && rename_is_free(r, name, s) && vet_realms(r, s, name) &&
+           vet_allowed(r, s, name) && vet_roles(r, s, name);
+}
+
+void rename_service(struct draft *r, const struct service *s, struct bytes name)
+{
+    struct bytes former = arena_bytes(&r->mem, s->row.name);
+    struct service_row row = s->row;
+    struct ulid id = s->id;
+    bool is_new = catalog_find(&r->control->context.catalog, name) != s;
+
+    row.name = name;
+    row.spec = service_applied(s);
+    draft_put_name(r, former, &id, /* renamed= */ true);
+    draft_put_name(r, name, &id, /* renamed= */ true);
+    draft_put_service(r, &id, &row);
+    if (is_new)
+        altered_add(&r->altered,
+                    &(struct alteration){.of = id,
+                                         .aspect = ASPECT_NAME,
+                                         .from = {.text = former},
+                                         .to = {.text = name, .number = RENAME_NEW_NAME}});
+    buf_printf(&r->text, "%s" BYTES_FMT " is renamed to " BYTES_FMT, r->text.len ? ", " : "",
+               BYTES_ARG(former), BYTES_ARG(name));
+}
+
+/* ---- migrate ---- */
+
+static struct bytes present_name(const void *catalog, struct bytes name)
+{
+    const struct service *s = catalog_find(catalog, name);
+
+    return s ? s->row.name : name;
+}
+
+struct service_spec rename_reworded(const struct catalog *c, const struct service_spec *spec,
+                                    struct arena *mem)
+{
+    struct service_spec ret =
+        reword_spec(&(struct rewording){.name_of = present_name, .arg = c, .mem = mem}, spec);
+
+    ret.mesh.allow = spec->mesh.allow; /* it goes by the name that a caller runs under */
+    return ret;
+}
+
+/* A new version would have it run once more. */
+static bool runs_once(const struct service_spec *spec)
+{
+    return spec->job.kind == JOB_KIND_ONCE ||
+           (spec->job.kind == JOB_KIND_NONE && spec->on_exit != ON_EXIT_RESTART);
+}
+
+static void migrate_one(struct draft *r, const struct service *s, struct buf *left)
+{
+    const struct catalog *c = &r->control->context.catalog;
+    const struct service_spec *is = service_spec(c, s);
+    struct service_spec reworded = rename_reworded(c, is, &r->mem);
+    struct service_spec spec = revise_kept(r, s, &reworded);
+    struct ulid spec_id = draft_derive(&r->id, DERIVED_SPEC, r->services_n);
+    struct wire_error err;
+    struct realm realm;
+
+    if (revise_same(is, &spec) || realm_rows_rest(r->turn->state, s->row.name, &realm, &r->mem))
+        return;
+    if (runs_once(is) || wire_check(&service_spec_struct, &spec, &err) ||
+        r->services_n == COMMAND_ROW_SERVICES_MAX_ITEMS) {
+        buf_printf(left, "%s" BYTES_FMT, left->len ? ", " : "", BYTES_ARG(s->row.name));
+        return;
+    }
+    draft_service(r, &s->id);
+    draft_say(r, "changed", s->row.name);
+    revise(r, s, &spec, &spec_id);
+}
+
+void rename_migrate(struct draft *r)
+{
+    const struct catalog *c = &r->control->context.catalog;
+    const struct service *s;
+    struct buf left = {0};
+
+    SERVICES_FOREACH(s, c)
+    {
+        if (c->renamed.count && service_kept(c, s))
+            migrate_one(r, s, &left);
+    }
+    if (!r->services_n)
+        buf_str(&r->text, left.len ? "nothing was changed" : "no service uses a previous name");
+    if (left.len)
+        buf_printf(&r->text, "; apply these yourself, since a new version would run them again: %s",
+                   buf_cstr(&left));
+    buf_deinit(&left);
+    draft_accept(r);
+}

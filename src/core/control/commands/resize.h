@@ -1,0 +1,18 @@
+#ifndef KITH_CONTROL_RESIZE_H
+#define KITH_CONTROL_RESIZE_H
+/*
+ * The resources that one instance reserves: `resources.cpu` and `.memory` of its service, which placement uses. A
+ * change creates a version of the service that differs in nothing else, so nothing restarts.
+ *
+ * A service whose file sets bounds (`scale: {cpu: ..., memory: ...}`) keeps the size that was derived from its usage,
+ * also when the file is applied again or the service is rolled back.
+ */
+#include "core/control/commands/draft.h"
+
+/* False: it cannot be, and r->text says why. 0 in the request: that stays. */
+bool resize(struct draft *r, const struct service *s, const struct change *request);
+
+/* What is put into effect in place of `spec`, where `is` runs now; texts and lists are shared. */
+struct service_spec resize_kept(const struct service_spec *is, const struct service_spec *spec);
+
+#endif

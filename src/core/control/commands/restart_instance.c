@@ -1,0 +1,76 @@
+#include "core/control/commands/restart_instance.h"
+
+#include "core/control/control_internal.h"
+#include "core/control/placement/hold.h"
+#include "core/control/placement/place.h"
+
+/* By its number, or of a service on every host by the host's name or id. */
+static const struct placement *find(const struct draft *r, const struct service *s,
+                                    struct bytes name)
+{
+    const struct catalog *c = &r->control->context.catalog;
+    const struct member *m = service_every_host(s) ? members_find(c->members, name) : NULL;
+    struct placement *p;
+
+    TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
+    {
+        struct buf text = {0};
+
+        slot_print(&text, &p->slot);
+        bool is = m ? ulid_equal(&p->row.node, &m->id) : bytes_equal(buf_bytes(&text), name);
+
+        buf_deinit(&text);
+        if (is && !ulid_is_zero(&p->row.node))
+            return p;
+    }
+    return NULL;
+}
+
+/* Of a cache nothing is lost: what it had is kept aside. */
+static bool may_be_empty(struct draft *r, const struct service *s)
+{
+    const struct service_spec *spec = service_spec(&r->control->context.catalog, s);
+
+    if (spec && spec->data == DATA_KIND_CACHE && hold_counts(spec))
+        return true;
+    buf_str(&r->text,
+            "it has no cache directory (data: cache, and ${data}): restart it without --empty");
+    return false;
+}
+
+bool again_slot(struct draft *r, const struct service *s, const struct change *request)
+{
+    const struct catalog *c = &r->control->context.catalog;
+    const struct placement *p = find(r, s, request->slot);
+    const struct instance *i = p ? catalog_placed(c, p) : NULL;
+    int64_t started_ms = i ? instance_says(i, &r->mem)->started_ms : 0;
+
+    if (s->row.desired != DESIRED_RUNNING)
+        buf_str(&r->text, "it is stopped: start it");
+    else if (!p)
+        buf_str(&r->text, "there is no such slot, or it has no host yet");
+    else if (!started_ms || !node_lives(c, &p->row.node))
+        buf_printf(&r->text, "it has not started on " BYTES_FMT " yet, or that host is down",
+                   BYTES_ARG(node_called(c, &p->row.node)));
+    if (r->text.len || (request->empty && !may_be_empty(r, s)))
+        return false;
+    struct slot slot = p->slot; /* the row takes the place of what `p` is */
+    struct bytes reason =
+        request->why.len ? request->why : bytes_str("a user requested the restart");
+    struct placement_row row = {.node = p->row.node,
+                                .instance = p->row.instance,
+                                .reasons = &reason,
+                                .reasons_n = 1,
+                                .cause = r->id,
+                                .again_ms = started_ms};
+
+    if (request->empty) {
+        row.data = r->id;
+        row.data_from = hold_of(c, p).lineage;
+    }
+
+    buf_printf(&r->text, BYTES_FMT "/" BYTES_FMT " restarts on " BYTES_FMT "%s",
+               BYTES_ARG(s->row.name), BYTES_ARG(request->slot), BYTES_ARG(node_name(c, &row.node)),
+               request->empty ? ", with an empty directory" : "");
+    return place_write(&r->control->context, r->turn, s, &slot, &row);
+}

@@ -1,0 +1,14 @@
+#ifndef KITH_CONTROL_AGAIN_H
+#define KITH_CONTROL_AGAIN_H
+/*
+ * `kith restart SERVICE/SLOT`: restarts one instance immediately on its host, and leaves the others unchanged. The
+ * slot's placement identifies the process by its start time, so nothing is restarted twice.
+ */
+#include "core/control/commands/draft.h"
+
+struct service;
+
+/* True: accept it; else the draft says why not. */
+bool again_slot(struct draft *r, const struct service *s, const struct change *request);
+
+#endif

@@ -1,0 +1,497 @@
+#include "core/control/commands/revert.h"
+
+#include "core/control/catalog/versions.h"
+#include "core/control/commands/command_history.h"
+#include "core/control/commands/desire.h"
+#include "core/control/commands/rename.h"
+#include "core/control/commands/revise.h"
+#include "core/control/commands/stay.h"
+#include "core/control/commands/validate.h"
+#include "core/control/control_internal.h"
+#include "core/control/services/references.h"
+
+struct reverting {
+    struct draft *draft;
+    const struct catalog *catalog;
+    struct altered all;
+    bool force;
+    bool spares; /* what has been changed since */
+    const struct command_row *command;
+};
+
+/* How a thing stands that the command changed. */
+enum standing { STANDS_AS_LEFT, STANDS_BACK, STANDS_CHANGED };
+
+/* ---- what was changed ---- */
+
+/* False: it cannot be undone, which is said. */
+static bool gather(struct reverting *v, const struct command_row *command)
+{
+    if (command->lasting.len) {
+        buf_printf(&v->draft->text, "it cannot be undone: " BYTES_FMT, BYTES_ARG(command->lasting));
+        return false;
+    }
+    for (uint32_t k = 0; k < command->altered_n; k++)
+        altered_add(&v->all, &command->altered[k]);
+    if (v->all.lasting)
+        buf_printf(&v->draft->text, "it cannot be undone: %s", v->all.lasting);
+    return !v->all.lasting;
+}
+
+/* In the order in which they were carried out, which is not always that of the batch. */
+static bool gather_steps(struct reverting *v, const struct ulid *batch, uint32_t count)
+{
+    struct draft *r = v->draft;
+    struct command_row *steps = arena_array(&r->mem, count, sizeof(*steps));
+    uint32_t n = 0;
+
+    for (uint32_t k = 0; k < count; k++) {
+        struct ulid id = draft_derive(batch, DERIVED_STEP, k);
+        struct command_row step;
+        uint32_t at = n;
+
+        if (!command_read(r->turn->state, &id, &step, &r->mem))
+            continue;
+        for (n++; at > 0 && steps[at - 1].at_ms > step.at_ms; at--)
+            steps[at] = steps[at - 1];
+        steps[at] = step;
+    }
+    for (uint32_t k = 0; k < n; k++) {
+        if (!gather(v, &steps[k]))
+            return false;
+    }
+    return true;
+}
+
+static const struct alteration *find(const struct reverting *v, const struct ulid *of,
+                                     enum aspect aspect)
+{
+    for (uint32_t k = 0; k < v->all.count; k++) {
+        if (v->all.items[k].aspect == aspect && ulid_equal(&v->all.items[k].of, of))
+            return &v->all.items[k];
+    }
+    return NULL;
+}
+
+static bool is_removal(const struct alteration *a)
+{
+    return a && a->aspect == ASPECT_DESIRED && a->to.number == DESIRED_REMOVED;
+}
+
+static const struct service *service_of(const struct reverting *v, const struct alteration *a)
+{
+    const struct service *s = catalog_get(v->catalog, &a->of);
+
+    return s && s->known ? s : NULL;
+}
+
+/* It is covered by another one: what was created goes as a whole, and what is gone comes back as a whole. */
+static bool is_covered(const struct reverting *v, const struct alteration *a)
+{
+    if (a->aspect == ASPECT_CREATED || a->aspect == ASPECT_DRAINED)
+        return false;
+    return find(v, &a->of, ASPECT_CREATED) ||
+           ((a->aspect == ASPECT_COUNT || a->aspect == ASPECT_NAME) && !service_of(v, a) &&
+            is_removal(find(v, &a->of, ASPECT_DESIRED)));
+}
+
+/* ---- how it stands ---- */
+
+static bool runs_like(const struct reverting *v, const struct service *s,
+                      const struct ulid *version)
+{
+    const struct service_spec *spec =
+        version_spec(v->draft->turn->state, &s->id, version, &v->draft->mem);
+
+    return spec && service_has_spec(s) && revise_says_the_same(v->draft, s, spec);
+}
+
+/* That version runs, or has gone back by itself: nobody has applied another one since. */
+static bool is_left_at(const struct reverting *v, const struct service *s,
+                       const struct ulid *version)
+{
+    struct ulid applied = service_applied(s);
+
+    return ulid_equal(&applied, version) || runs_like(v, s, version);
+}
+
+static enum standing standing(bool is_back, bool is_as_left)
+{
+    return is_back ? STANDS_BACK : is_as_left ? STANDS_AS_LEFT : STANDS_CHANGED;
+}
+
+static enum standing stands(const struct reverting *v, const struct alteration *a)
+{
+    const struct service *s = service_of(v, a);
+
+    if (a->aspect == ASPECT_DRAINED)
+        return standing(drains_has(&v->draft->control->context.drains, &a->of) == a->from.number,
+                        /* is_as_left= */ true);
+    if (!s)
+        return standing(a->aspect == ASPECT_CREATED, is_removal(a));
+    const struct alteration *later = find(v, &a->of, ASPECT_VERSION);
+
+    switch (a->aspect) {
+    case ASPECT_CREATED:
+        return standing(s->row.desired == DESIRED_REMOVED,
+                        runs_like(v, s, &a->to.id) || (later && is_left_at(v, s, &later->to.id)));
+    case ASPECT_COUNT:
+        return standing(altered_count_of(s) == a->from.number, altered_count_of(s) == a->to.number);
+    case ASPECT_DESIRED:
+        return standing(s->row.desired == a->from.number, s->row.desired == a->to.number);
+    case ASPECT_VERSION:
+        return standing(runs_like(v, s, &a->from.id), is_left_at(v, s, &a->to.id));
+    default:
+        return standing(bytes_equal(s->row.name, a->from.text),
+                        bytes_equal(s->row.name, a->to.text));
+    }
+}
+
+static bool is_spared(const struct reverting *v, const struct alteration *a)
+{
+    return v->spares && service_of(v, a) && !is_covered(v, a) && stands(v, a) == STANDS_CHANGED;
+}
+
+static bool is_due(const struct reverting *v, const struct alteration *a)
+{
+    return !is_covered(v, a) && stands(v, a) != STANDS_BACK && !is_spared(v, a);
+}
+
+/* ---- whether it can be changed back ---- */
+
+/* Whatever needs it ends by this undo, too. */
+static bool may_end(const struct reverting *v, const struct service *s, bool remove)
+{
+    struct graph_ids users = validate_users(v->catalog, s, remove, &v->draft->mem);
+
+    for (size_t k = 0; k < users.count && !v->force; k++) {
+        const struct ulid *user = &users.ids[k];
+
+        if (find(v, user, ASPECT_CREATED) ||
+            find(v, user, remove ? ASPECT_VERSION : ASPECT_DESIRED))
+            continue;
+        buf_printf(&v->draft->text,
+                   BYTES_FMT " is needed by " BYTES_FMT
+                             ": stop or remove that first, or use --force",
+                   BYTES_ARG(s->row.name), BYTES_ARG(catalog_get(v->catalog, user)->row.name));
+        return false;
+    }
+    return true;
+}
+
+/* A service that has the name now makes room if it is being removed, or if this undo removes it. */
+static bool may_have_name(const struct reverting *v, struct bytes name)
+{
+    const struct service *other = catalog_named(v->catalog, name);
+
+    if (!other)
+        return rename_is_free(v->draft, name, /* taker= */ NULL);
+    if (other->row.desired == DESIRED_REMOVED || find(v, &other->id, ASPECT_CREATED))
+        return true;
+    buf_printf(&v->draft->text,
+               "the name " BYTES_FMT " belongs to another service now: was this already undone?",
+               BYTES_ARG(name));
+    return false;
+}
+
+/* Of a service that was removed, and may have been renamed by the same batch before. */
+static struct bytes first_name(const struct reverting *v, const struct alteration *removal)
+{
+    const struct alteration *renamed = find(v, &removal->of, ASPECT_NAME);
+
+    return (renamed ? renamed : removal)->from.text;
+}
+
+static bool may_revert_gone(const struct reverting *v, const struct alteration *a)
+{
+    if (is_removal(a))
+        return may_have_name(v, first_name(v, a)) && !draft_elsewhere(v->draft, first_name(v, a));
+    buf_printf(&v->draft->text, "the service %s that it changed has been removed",
+               ulid_text(&a->of).s);
+    return false;
+}
+
+static bool may_revert(const struct reverting *v, const struct alteration *a)
+{
+    struct draft *r = v->draft;
+    const struct service *s = service_of(v, a);
+
+    if (a->aspect == ASPECT_DRAINED)
+        return true;
+    if (!s)
+        return may_revert_gone(v, a);
+    if (draft_elsewhere(r, s->row.name))
+        return false;
+    if (s->row.desired == DESIRED_REMOVED && !is_removal(find(v, &a->of, ASPECT_DESIRED))) {
+        buf_printf(&r->text, BYTES_FMT " is being removed", BYTES_ARG(s->row.name));
+        return false;
+    }
+    if (stands(v, a) == STANDS_CHANGED && !v->force) {
+        struct ulid last = version_last_change(r->turn->state, &s->id).command;
+
+        buf_printf(&r->text,
+                   BYTES_FMT " has changed since then, last by %s: undo that first, or use --force",
+                   BYTES_ARG(s->row.name), ulid_text(&last).s);
+        return false;
+    }
+    if (a->aspect == ASPECT_VERSION &&
+        !version_spec(r->turn->state, &s->id, &a->from.id, &r->mem)) {
+        buf_printf(&r->text, "the previous version of " BYTES_FMT " is no longer kept",
+                   BYTES_ARG(s->row.name));
+        return false;
+    }
+    if (a->aspect == ASPECT_NAME)
+        return catalog_find(v->catalog, a->from.text) == s ? rename_validate(r, s, a->from.text)
+                                                           : may_have_name(v, a->from.text);
+    if (a->aspect == ASPECT_CREATED)
+        return may_end(v, s, /* remove= */ true);
+    return a->aspect != ASPECT_DESIRED || a->from.number != DESIRED_STOPPED ||
+           may_end(v, s, /* remove= */ false);
+}
+
+static bool may_have_edges(const struct reverting *v)
+{
+    struct draft *r = v->draft;
+    struct service_spec *specs = arena_array(&r->mem, v->all.count, sizeof(*specs));
+    struct ulid *ids = arena_array(&r->mem, v->all.count, sizeof(*ids));
+    uint32_t n = 0;
+
+    for (uint32_t k = 0; k < v->all.count; k++) {
+        const struct alteration *a = &v->all.items[k];
+        const struct service *s = service_of(v, a);
+        const struct service_spec *former = NULL;
+
+        if (!s || !is_due(v, a) || (a->aspect != ASPECT_VERSION && a->aspect != ASPECT_CREATED))
+            continue;
+        if (a->aspect == ASPECT_VERSION)
+            former = version_spec(r->turn->state, &s->id, &a->from.id, &r->mem);
+        specs[n] = former ? *former : (struct service_spec){0};
+        specs[n].name = s->row.name;
+        ids[n++] = s->id;
+    }
+    return v->force || revise_keeps_order(r, specs, ids, n);
+}
+
+/* ---- changing back ---- */
+
+/* Whoever has the name is to be removed anyway: it goes at once. */
+static void free_name(const struct reverting *v, struct bytes name, const struct ulid *taker)
+{
+    const struct service *other = catalog_named(v->catalog, name);
+
+    if (other && !ulid_equal(&other->id, taker))
+        desire_remove_now(v->draft, other);
+}
+
+/* Its rows are gone, so it is another service with what that one had. */
+static void create_again(struct reverting *v, const struct alteration *a, uint32_t number)
+{
+    struct draft *r = v->draft;
+    struct ulid id = draft_derive(&r->id, DERIVED_SERVICE, number);
+    struct ulid spec_id = draft_derive(&r->id, DERIVED_SPEC, number);
+    const struct alteration *count = find(v, &a->of, ASPECT_COUNT);
+    struct service_spec spec;
+    struct wire_error err;
+
+    if (service_spec_decode(&spec, a->removed, &r->mem, &err))
+        return;
+    if (count && count->from.number != ALTERED_EVERY_HOST)
+        spec.count = count->from.number;
+    spec.name = first_name(v, a);
+    free_name(v, spec.name, &id);
+    draft_service(r, &id);
+    desire_create(r, &spec, &id, &spec_id, (enum desired)a->from.number);
+}
+
+static void apply_again(struct draft *r, const struct service *s, const struct ulid *version,
+                        uint32_t number)
+{
+    const struct service_spec *former = version_spec(r->turn->state, &s->id, version, &r->mem);
+    struct ulid spec_id = draft_derive(&r->id, DERIVED_SPEC, number);
+
+    if (former) {
+        struct service_spec spec = revise_kept(r, s, former);
+
+        revise(r, s, &spec, &spec_id);
+    }
+}
+
+static void revert_count(struct draft *r, const struct service *s, uint32_t count)
+{
+    struct ulid id = s->id;
+    bool every_host = count == ALTERED_EVERY_HOST;
+
+    draft_say(r, "scales", s->row.name);
+    buf_printf(&r->text, every_host ? " back to one on every host" : " back to %u", count);
+    draft_put_count(r, &id, every_host ? 0 : count, every_host);
+}
+
+static void revert_desired(struct draft *r, const struct service *s, const struct alteration *a,
+                           uint32_t number)
+{
+    struct ulid id = s->id, version = s->row.spec;
+
+    if (is_removal(
+            a)) { /* its coordinator may be deleting its rows: new ones outlive that (removal.h) */
+        draft_put_count(r, &id, s->count.count, s->count.every_host);
+        apply_again(r, s, &version, number);
+    }
+    draft_say(r,
+              is_removal(a)                       ? "keeps"
+              : a->from.number == DESIRED_RUNNING ? "starts"
+                                                  : "stops",
+              s->row.name);
+    desire_set(r, &id, (enum desired)a->from.number);
+}
+
+/* A version that was applied after the command refers to it. */
+static bool is_adopted(const struct reverting *v, struct bytes name)
+{
+    const struct service *s;
+
+    SERVICES_FOREACH(s, v->catalog)
+    {
+        const struct service_spec *spec = service_spec(v->catalog, s);
+
+        if (spec && references_have(spec, name) &&
+            version_applied_us(v->draft->turn->state, &s->id, &s->row.spec) / KITH_MS >
+                v->command->at_ms)
+            return true;
+    }
+    return false;
+}
+
+/* A name that it had from this command alone stands for nothing again, unless others have taken it up since. */
+static void revert_name(const struct reverting *v, const struct service *s,
+                        const struct alteration *a)
+{
+    struct draft *r = v->draft;
+
+    free_name(v, a->from.text, &a->of);
+    rename_service(r, s, a->from.text);
+    if (a->to.number == RENAME_NEW_NAME && catalog_find(v->catalog, a->to.text) == s &&
+        !is_adopted(v, a->to.text))
+        (void)context_delete(&r->control->context, r->turn, TABLE_ID_NAME, a->to.text,
+                             /* major= */ 0);
+}
+
+static void revert_one(struct reverting *v, const struct alteration *a, uint32_t number)
+{
+    struct draft *r = v->draft;
+    const struct service *s = service_of(v, a);
+
+    if (a->aspect == ASPECT_DRAINED) {
+        draft_say(r, a->from.number ? "drains" : "undrains", node_called(v->catalog, &a->of));
+        stay_drain(r, &a->of, a->from.number);
+        return;
+    }
+    if (!s) {
+        create_again(v, a, number);
+        return;
+    }
+    draft_service(r, &a->of);
+    switch (a->aspect) {
+    case ASPECT_CREATED:
+        draft_say(r, "removes", s->row.name);
+        desire_set(r, &a->of, DESIRED_REMOVED);
+        break;
+    case ASPECT_COUNT:
+        revert_count(r, s, a->from.number);
+        break;
+    case ASPECT_DESIRED:
+        revert_desired(r, s, a, number);
+        break;
+    case ASPECT_VERSION:
+        draft_say(r, "takes", s->row.name);
+        buf_str(&r->text, " back to ");
+        version_tell(&r->text, r->turn->state, &s->id, &a->from.id);
+        apply_again(r, s, &a->from.id, number);
+        break;
+    default:
+        revert_name(v, s, a);
+    }
+}
+
+/* Unless nothing would be left to do: then the refusal says more. */
+static void spare(struct reverting *v)
+{
+    bool some = false;
+
+    v->spares = true;
+    for (uint32_t k = 0; k < v->all.count; k++)
+        some = some || is_due(v, &v->all.items[k]);
+    v->spares = some;
+}
+
+static void say_spared(const struct reverting *v)
+{
+    struct buf *text = &v->draft->text;
+
+    for (uint32_t k = 0; k < v->all.count; k++) {
+        if (is_spared(v, &v->all.items[k]))
+            buf_printf(text, "%s " BYTES_FMT, text->len ? "," : REVERT_BUT,
+                       BYTES_ARG(service_of(v, &v->all.items[k])->row.name));
+    }
+    if (text->len)
+        buf_str(text, "; everything else is undone");
+}
+
+/* False: it is said why not. */
+static bool revert_all(struct reverting *v, const struct command_row *command)
+{
+    struct ulid own = draft_derive(&v->draft->terms.cause, DERIVED_UNDO, 0);
+    uint32_t due = 0;
+
+    v->command = command;
+    if (ulid_equal(&v->draft->id, &own))
+        spare(v);
+    for (uint32_t k = 0; k < v->all.count; k++) {
+        if (!is_due(v, &v->all.items[k]))
+            continue;
+        if (!may_revert(v, &v->all.items[k]))
+            return false;
+        due++;
+    }
+    if (!due) {
+        buf_str(&v->draft->text, REVERT_NOTHING ": ");
+        if (v->all.count)
+            buf_str(&v->draft->text, "all of its changes are already reverted");
+        else
+            buf_printf(&v->draft->text, "this %s changed no count, version, name or state",
+                       command_kind_name(command->kind));
+        return false;
+    }
+    if (!may_have_edges(v))
+        return false;
+    say_spared(v);
+    for (uint32_t k = v->all.count; k-- > 0;) {
+        if (is_due(v, &v->all.items[k]))
+            revert_one(v, &v->all.items[k], k);
+    }
+    return true;
+}
+
+void revert(struct draft *r, const struct ulid *id, bool force)
+{
+    struct reverting v = {.draft = r, .catalog = &r->control->context.catalog, .force = force};
+    struct command_row command;
+
+    if (!command_read(r->turn->state, id, &command, &r->mem)) {
+        turn_fail(r->turn, r->in, FAIL_CODE_NOT_FOUND,
+                  "there is no command %s: `kith commands` lists those of the last 30 days",
+                  ulid_text(id).s);
+        return;
+    }
+    bool open = state_get(r->turn->state, TABLE_ID_BATCH, ulid_bytes(id)) != NULL;
+
+    r->terms.cause = *id;
+    if (open)
+        buf_str(&r->text,
+                "the batch is still in progress: it finishes by its deadline at the latest");
+    if (!open && gather(&v, &command) && gather_steps(&v, id, command.steps) &&
+        revert_all(&v, &command))
+        draft_accept(r);
+    else
+        draft_reject(r, (struct bytes){0});
+    altered_deinit(&v.all);
+}

@@ -1,0 +1,217 @@
+#include "core/control/commands/revise.h"
+
+#include "core/control/catalog/versions.h"
+#include "core/control/commands/resize.h"
+#include "core/control/commands/rollback_data.h"
+#include "core/control/commands/spec_claims.h"
+#include "core/control/commands/validate.h"
+#include "core/control/commands/validate_network.h"
+#include "core/control/control_internal.h"
+#include "core/control/placement/hold.h"
+#include "core/control/services/own_users.h"
+#include "core/control/services/progress.h"
+
+bool revise_same(const struct service_spec *a, const struct service_spec *b)
+{
+    struct buf one = {0}, two = {0};
+
+    service_spec_encode(&one, a);
+    service_spec_encode(&two, b);
+    bool same = bytes_equal(buf_bytes(&one), buf_bytes(&two));
+
+    buf_deinit(&one);
+    buf_deinit(&two);
+    return same;
+}
+
+uint32_t revise_served(const struct draft *r, const struct service *s)
+{
+    struct progress p;
+
+    progress_look(&r->control->context.catalog, s, &p);
+    return p.next && s->row.served > p.well + 1 ? s->row.served : p.well + 1;
+}
+
+void revise(struct draft *r, const struct service *s, const struct service_spec *spec,
+            const struct ulid *spec_id)
+{
+    struct service_row row = s->row;
+    struct ulid id = s->id;
+
+    row.name = arena_bytes(&r->mem, s->row.name); /* the held one goes when the row is written */
+    row.spec = *spec_id;
+    row.served = revise_served(r, s);
+    draft_put_spec(r, &id, spec_id, spec);
+    draft_put_service(r, &id, &row);
+}
+
+struct service_spec revise_kept(struct draft *r, const struct service *s,
+                                const struct service_spec *spec)
+{
+    const struct service_spec *is = service_spec(&r->control->context.catalog, s);
+    struct service_spec ret = is ? resize_kept(is, spec) : *spec;
+    bool has_data = is && (is->folder.len || hold_counts(is));
+
+    ret.name = arena_bytes(&r->mem, s->row.name);
+    if (is && !ret.container.architectures_n &&
+        bytes_equal(is->container.image, ret.container.image) &&
+        bytes_equal(is->container.digest, ret.container.digest)) {
+        struct container_spec kept = {.architectures = is->container.architectures,
+                                      .architectures_n = is->container.architectures_n},
+                              copy;
+
+        wire_copy(&r->mem, &container_spec_struct, &copy, &kept);
+        ret.container.architectures = copy.architectures;
+        ret.container.architectures_n = copy.architectures_n;
+    }
+    if (is)
+        ret.own_user = own_users_kept(is, spec);
+    ret.folder = has_data && !bytes_equal(spec_data_dir(is), ret.name)
+                     ? arena_bytes(&r->mem, spec_data_dir(is))
+                     : (struct bytes){0};
+    return ret;
+}
+
+bool revise_says_the_same(struct draft *r, const struct service *s, const struct service_spec *spec)
+{
+    struct service_spec is = revise_kept(r, s, service_spec(&r->control->context.catalog, s));
+    struct service_spec other = revise_kept(r, s, spec);
+
+    return revise_same(&is, &other);
+}
+
+/* The newest one before the present one that says something else; *ret_id is its own. NULL: none. In r->mem. */
+static const struct service_spec *former(struct draft *r, const struct service *s,
+                                         struct ulid *ret_id)
+{
+    const struct service_spec *is = service_spec(&r->control->context.catalog, s);
+    const struct state *state = r->turn->state;
+    struct ulid at = s->row.spec, before;
+
+    while (is && version_before(state, &s->id, &at, &before)) {
+        const struct service_spec *spec = version_spec(state, &s->id, &before, &r->mem);
+
+        if (spec && !revise_says_the_same(r, s, spec)) {
+            *ret_id = before;
+            return spec;
+        }
+        at = before;
+    }
+    return NULL;
+}
+
+bool revise_only_confirms(const struct service *s, const struct ulid *version)
+{
+    struct ulid applied = service_applied(s);
+
+    return ulid_is_zero(version) && !ulid_equal(&applied, &s->row.spec);
+}
+
+const struct service_spec *revise_former(struct draft *r, const struct service *s,
+                                         const struct ulid *version)
+{
+    struct ulid id;
+
+    return ulid_is_zero(version) ? former(r, s, &id)
+                                 : version_spec(r->turn->state, &s->id, version, &r->mem);
+}
+
+bool revise_keeps_order(struct draft *r, const struct service_spec *specs, const struct ulid *ids,
+                        uint32_t count)
+{
+    struct validate_error why = {0};
+    bool ok = validate_cycles(&r->control->context.catalog,
+                              &(struct apply){.specs = specs, .specs_n = count}, ids, &why);
+
+    if (!ok)
+        buf_printf(&r->text, "with the previous version of " BYTES_FMT " %s",
+                   BYTES_ARG(why.service), buf_cstr(&why.text));
+    buf_deinit(&why.text);
+    return ok;
+}
+
+/* The user may not have seen the automatic rollback, so going back further could undo a good version. */
+static void confirm_back(struct draft *r, const struct service *s, const struct ulid *applied)
+{
+    struct service_row row = s->row;
+    struct ulid id = s->id, further;
+
+    row.name = arena_bytes(&r->mem, s->row.name);
+    buf_printf(&r->text, BYTES_FMT " was already rolled back automatically, because ",
+               BYTES_ARG(row.name));
+    version_tell(&r->text, r->turn->state, &id, applied);
+    buf_str(&r->text, " failed. It keeps ");
+    version_tell(&r->text, r->turn->state, &id, &row.spec);
+    if (former(r, s, &further)) {
+        buf_str(&r->text, ", and nothing restarts. Repeat the command to roll back to ");
+        version_tell(&r->text, r->turn->state, &id, &further);
+    } else {
+        buf_str(&r->text, ", and nothing restarts. There is no earlier version");
+    }
+    draft_put_service(r, &id, &row);
+}
+
+/* Another service may have taken a name or port since the former version gave it up. */
+static bool claim_again(struct draft *r, struct service_spec *spec)
+{
+    const struct catalog *c = &r->control->context.catalog;
+    struct spec_claims claiming = {
+        .catalog = c, .turn = r->turn, .who = r->in->rights, .mem = &r->mem};
+    struct apply request = {.specs = spec, .specs_n = 1};
+    struct validate_error why = {0};
+
+    *spec = *spec_claims_apply(&claiming, spec, 1);
+    bool ok =
+        spec_claims_validate(c, &request, &why) && validate_network(c, &request, spec, &why.text);
+
+    if (!ok)
+        buf_printf(&r->text, "with the previous version %s", buf_cstr(&why.text));
+    buf_deinit(&why.text);
+    return ok;
+}
+
+bool revise_back(struct draft *r, const struct service *s, const struct ulid *version,
+                 bool with_data)
+{
+    struct ulid applied = service_applied(s), spec_id = draft_derive(&r->id, DERIVED_SPEC, 0);
+    const struct service_spec *is = service_spec(&r->control->context.catalog, s);
+    bool confirms = revise_only_confirms(s, version);
+    struct ulid before = confirms ? s->row.spec : *version;
+    bool named = !ulid_is_zero(&before);
+
+    if (confirms && !with_data) {
+        confirm_back(r, s, &applied);
+        return true;
+    }
+    const struct service_spec *spec = named ? revise_former(r, s, &before) : former(r, s, &before);
+
+    if (!spec || !is) {
+        buf_str(&r->text, named ? "it has no such version: `kith rollout` lists those that are kept"
+                                : "it has no other version to roll back to");
+        return false;
+    }
+    struct service_spec sized = revise_kept(r, s, spec);
+
+    if (is->network.confined) /* only an apply lifts that */
+        sized.network.confined = sized.network.mode == NETWORK_MODE_HOST;
+    if (validate_becomes_job(s, &sized)) {
+        buf_str(&r->text, VALIDATE_BECOMES_JOB);
+        return false;
+    }
+    if (!revise_keeps_order(r, &sized, &s->id, 1) || !claim_again(r, &sized) ||
+        (with_data && !rollback_data_find(r, s, &before, &sized, &r->snapshot)))
+        return false;
+    buf_printf(&r->text, BYTES_FMT ": back to ", BYTES_ARG(s->row.name));
+    version_tell(&r->text, r->turn->state, &s->id, &before);
+    if (with_data) {
+        buf_printf(&r->text, ", with the data of the snapshot %s", ulid_text(&r->snapshot).s);
+        r->altered.lasting = "it has replaced data: use `kith rollback --with-data` again";
+        rollback_data_pin(r, &s->id, &spec_id);
+    }
+    if (is->copies && is->copies->count && !(sized.copies && sized.copies->count))
+        buf_str(&r->text, "; warning: that version has no standby copies, so they are removed");
+    if (is->backup && !sized.backup)
+        buf_str(&r->text, "; warning: that version makes no backups");
+    revise(r, s, &sized, &spec_id);
+    return true;
+}

@@ -1,0 +1,97 @@
+#include "core/control/commands/rollback_data.h"
+
+#include "core/control/catalog/service_status.h"
+#include "core/control/catalog/snapshot_rows.h"
+#include "core/control/catalog/spec_diff.h"
+#include "core/control/catalog/versions.h"
+#include "core/control/control_internal.h"
+
+/* When the first version after `former` that has not been rolled back was applied, or else the last one. */
+static kith_time successor_us(const struct state *state, const struct service *s,
+                              const struct ulid *former)
+{
+    kith_time former_us = version_applied_us(state, &s->id, former);
+    struct ulid at = service_applied(s), before;
+
+    while (version_before(state, &s->id, &at, &before) &&
+           version_applied_us(state, &s->id, &before) > former_us)
+        at = before;
+    return version_applied_us(state, &s->id, &at);
+}
+
+/* One from before an earlier update that has failed lacks what `former` has written since. */
+static const struct volume_snapshot *find_match(struct draft *r, const struct service *s,
+                                                const struct volume *v, const struct ulid *former)
+{
+    const struct state *state = r->turn->state;
+    struct ulid first = version_first_alike(state, &s->id, former, /* checks= */ false);
+    kith_time since_us = successor_us(state, s, former);
+    const struct snapshot_place *all;
+
+    for (uint32_t k = snapshots_of_volume(&all, state, &v->id, &r->mem); k-- > 0;) {
+        const struct volume_snapshot *snapshot = all[k].snapshot;
+
+        if (!ulid_equal(&snapshot->service, &s->id) ||
+            (snapshot->reason == SNAPSHOT_REASON_RESTORE &&
+             snapshot->state != SNAPSHOT_STATE_READY) ||
+            version_applied_us(state, &s->id, &snapshot->next_version) < since_us)
+            continue;
+        struct ulid own = version_first_alike(state, &s->id, &snapshot->version, false);
+
+        if (ulid_equal(&own, &first))
+            return snapshot;
+    }
+    return NULL;
+}
+
+static bool has_snapshots(const struct service_spec *spec)
+{
+    return spec->copies && spec->copies->snapshots;
+}
+
+static const char *find_obstacle(struct draft *r, const struct service *s,
+                                 const struct ulid *former, const struct service_spec *next,
+                                 struct ulid *ret)
+{
+    const struct catalog *c = &r->control->context.catalog;
+    const struct service_spec *present = service_spec(c, s);
+    const struct volume *v = snapshot_volume_of(c, present), *later = snapshot_volume_of(c, next);
+
+    if (!v)
+        return "it has no volume with snapshots: they need `data: {snapshots: N}`";
+    if (!later || !ulid_equal(&later->pool.set, &v->pool.set))
+        return "the previous version mounts other volumes";
+    if (has_snapshots(present) && !has_snapshots(next))
+        return "the previous version has no snapshots: use `kith volume restore`";
+    if (!ulid_equal(former, &s->row.spec) && spec_same_process(present, next))
+        return "the previous version starts the same process, so no snapshot was taken between them";
+    const struct volume_snapshot *snapshot = find_match(r, s, later, former);
+
+    if (!snapshot)
+        return "no snapshot is left from the end of the previous version: `kith volume snapshots` lists those that exist";
+    *ret = snapshot->id;
+    return snapshot_obstacle(c, r->turn->state, later, ret, &r->mem);
+}
+
+bool rollback_data_find(struct draft *r, const struct service *s, const struct ulid *former,
+                        const struct service_spec *next, struct ulid *ret)
+{
+    const char *why = find_obstacle(r, s, former, next, ret);
+
+    if (why)
+        buf_printf(&r->text, "its data cannot be rolled back, and nothing has changed: %s", why);
+    return !why;
+}
+
+void rollback_data_pin(struct draft *r, const struct ulid *service, const struct ulid *version)
+{
+    struct buf key = {0}, value = {0};
+
+    version_key(&key, service, version);
+    version_row_encode(&value, &(struct version_row){.why = bytes_str("rolled back with its data"),
+                                                     .at_ms = r->turn->wall_us / KITH_MS});
+    (void)context_put(&r->control->context, r->turn, TABLE_ID_VERSION, buf_bytes(&key),
+                      buf_bytes(&value), /* major= */ 0);
+    buf_deinit(&key);
+    buf_deinit(&value);
+}

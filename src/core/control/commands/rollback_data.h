@@ -1,0 +1,14 @@
+#ifndef KITH_CONTROL_ROLLBACK_DATA_H
+#define KITH_CONTROL_ROLLBACK_DATA_H
+/* `kith rollback --with-data`: which snapshot has the data of a previous version (catalog/snapshot_rows.h). */
+#include "core/control/commands/draft.h"
+
+/* The snapshot that was taken when the version `former` ended. `next` is that version as it would be applied again.
+ * False: there is none that could be restored now, and r->text says why. */
+bool rollback_data_find(struct draft *r, const struct service *s, const struct ulid *former,
+                        const struct service_spec *next, struct ulid *ret);
+
+/* Declares the new version good. An automatic rollback would start the other version on the restored data. */
+void rollback_data_pin(struct draft *r, const struct ulid *service, const struct ulid *version);
+
+#endif

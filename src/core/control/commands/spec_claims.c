@@ -1,0 +1,233 @@
+#include "core/control/commands/spec_claims.h"
+
+#include "core/control/network/port_claims.h"
+#include "core/wire/ingress_names.h"
+#include "core/wire/text.h"
+
+#include <stdlib.h>
+
+const struct service_spec *spec_claims_requested(const struct apply *request, struct bytes name)
+{
+    for (uint32_t k = 0; k < request->specs_n; k++) {
+        if (bytes_equal(request->specs[k].name, name))
+            return &request->specs[k];
+    }
+    return NULL;
+}
+
+/* ---- recording ---- */
+
+/* By roles, because a team has many tokens. Empty for an administrator. */
+static struct bytes author_of(const struct spec_claims *by)
+{
+    struct buf text = {0};
+
+    if (may(by->who, ACCESS_RIGHT_RUN, authority_all(OBJECT_KIND_CLUSTER), /* why= */ NULL))
+        return (struct bytes){0};
+    for (uint32_t k = 0; k < by->who->roles_n; k++)
+        buf_printf(&text, "%s" BYTES_FMT, k ? "," : "", BYTES_ARG(by->who->roles[k].name));
+    struct bytes author =
+        wire_text_make(by->mem, text.len ? buf_bytes(&text) : bytes_str("-"), MESH_SPEC_AUTHOR_MAX);
+
+    buf_deinit(&text);
+    return author;
+}
+
+/* A new wildcard is never older than a name that it covers, whatever the clocks say. */
+static struct ulid new_name_claim(const struct spec_claims *by, struct bytes name)
+{
+    const struct ingress_claim *at = NULL;
+    struct ulid claim = by->now;
+
+    while ((at = ingress_claims_next_covered(by->catalog, name, at)) != NULL) {
+        if (ulid_compare(&at->name_claim, &claim) > 0)
+            claim = at->name_claim;
+    }
+    return claim;
+}
+
+static void claim_name(struct spec_claims *by, const struct service *s, struct ingress_route route,
+                       struct ingress_name *name)
+{
+    const struct ingress_claim *kept = ingress_claims_kept(by->catalog, s, route);
+
+    name->author = author_of(by);
+    if (kept) {
+        name->name_claim = kept->name_claim;
+        name->path_claim = kept->path_claim;
+        if (name->author.len)
+            name->author = arena_bytes(by->mem, kept->author);
+        return;
+    }
+    const struct ingress_claim *owner = ingress_claims_owner(by->catalog, route);
+
+    if (ulid_is_zero(&by->now)) /* not the command's id, whose time the client chooses */
+        by->now = turn_ulid(by->turn);
+    name->name_claim = owner ? owner->name_claim : new_name_claim(by, route.name);
+    name->path_claim = by->now;
+}
+
+static void claim_ingress(struct spec_claims *by, const struct service *s,
+                          struct service_spec *spec)
+{
+    uint32_t count = 1 + spec->mesh.more_names_n;
+    struct ingress_name *names = arena_array(by->mem, count, sizeof(*names));
+
+    for (uint32_t k = 0; k < count; k++) {
+        struct ingress_route route = ingress_route_of(spec, k, by->mem);
+
+        names[k].host = ingress_names_get(&spec->mesh, k).host;
+        if (route.name.len)
+            claim_name(by, s, route, &names[k]);
+    }
+    ingress_names_set(&spec->mesh, names, count);
+}
+
+static void claim_ports(const struct spec_claims *by, const struct service *s,
+                        struct network_spec *network)
+{
+    if (!network->publish_n)
+        return;
+    struct published_port *ports = arena_array(by->mem, network->publish_n, sizeof(*ports));
+    struct port_claims had = port_claims_published(by->catalog, s);
+
+    for (uint32_t k = 0; k < network->publish_n; k++) {
+        const struct published_port *kept = port_claims_same(had, &network->publish[k]);
+
+        ports[k] = network->publish[k];
+        ports[k].claimed_ms = kept ? kept->claimed_ms : by->turn->wall_us / KITH_MS;
+    }
+    network->publish = ports;
+}
+
+static bool is_foreign(const struct spec_claims *by, const struct apply *request, struct bytes name)
+{
+    const struct service *s = catalog_find(by->catalog, name);
+
+    return !validate_may(by->who, ACCESS_RIGHT_RUN, s ? s->row.name : name) &&
+           !spec_claims_requested(request, name);
+}
+
+static void mark_foreign(const struct spec_claims *by, const struct apply *request,
+                         struct service_spec *spec)
+{
+    spec->foreign_needs = 0;
+    for (uint32_t k = 0; k < spec->needs_n; k++)
+        spec->foreign_needs |= (uint64_t)is_foreign(by, request, spec->needs[k]) << k;
+    if (!spec->mesh.traffic_n)
+        return;
+    struct mesh_share *shares = arena_array(by->mem, spec->mesh.traffic_n, sizeof(*shares));
+
+    for (uint32_t k = 0; k < spec->mesh.traffic_n; k++) {
+        shares[k] = spec->mesh.traffic[k];
+        shares[k].tag_only = is_foreign(by, request, shares[k].tag);
+    }
+    spec->mesh.traffic = shares;
+}
+
+_Static_assert(SERVICE_SPEC_NEEDS_MAX_ITEMS <= 64, "foreign_needs has a bit for each");
+
+const struct service_spec *spec_claims_apply(struct spec_claims *by,
+                                             const struct service_spec *specs, uint32_t n)
+{
+    if (!by->who || !n)
+        return specs;
+    struct service_spec *copy = arena_array(by->mem, n, sizeof(*copy));
+
+    for (uint32_t k = 0; k < n; k++) {
+        const struct service *s = catalog_named(by->catalog, specs[k].name);
+
+        copy[k] = specs[k];
+        claim_ingress(by, s, &copy[k]);
+        claim_ports(by, s, &copy[k].network);
+        mark_foreign(by, &(struct apply){.specs = specs, .specs_n = n}, &copy[k]);
+    }
+    return copy;
+}
+
+/* ---- checking ---- */
+
+struct wanted_route {
+    struct ingress_route route;
+    const struct service_spec *spec;
+    uint32_t index; /* among its names */
+};
+
+static int compare_wanted(const void *a, const void *b)
+{
+    const struct wanted_route *x = a, *y = b;
+    int order = bytes_compare(x->route.name, y->route.name);
+
+    order = order ? order : bytes_compare(x->route.path, y->route.path);
+    return order ? order : bytes_compare(x->spec->name, y->spec->name);
+}
+
+/* Sorted, so that equal routes are neighbours. */
+static struct wanted_route *list_routes(const struct apply *request, uint32_t *ret_n,
+                                        struct arena *mem)
+{
+    uint32_t n = 0;
+
+    for (uint32_t k = 0; k < request->specs_n; k++)
+        n += ingress_names_count(&request->specs[k].mesh);
+    struct wanted_route *all = arena_array(mem, n, sizeof(*all));
+
+    n = 0;
+    for (uint32_t k = 0; k < request->specs_n; k++) {
+        const struct service_spec *spec = &request->specs[k];
+
+        for (uint32_t i = 0; i < ingress_names_count(&spec->mesh); i++)
+            all[n++] = (struct wanted_route){ingress_route_of(spec, i, mem), spec, i};
+    }
+    if (n > 1)
+        qsort(all, n, sizeof(*all), compare_wanted);
+    *ret_n = n;
+    return all;
+}
+
+/* The name of the service that keeps all[k] from getting its route; empty: none does. */
+static struct bytes find_rival(const struct catalog *c, const struct apply *request,
+                               const struct wanted_route *all, uint32_t n, uint32_t k)
+{
+    const struct wanted_route *w = &all[k];
+
+    if (!w->route.name.len || ingress_claims_kept(c, catalog_named(c, w->spec->name), w->route))
+        return (struct bytes){0};
+    if (k > 0 && ingress_route_equal(all[k - 1].route, w->route))
+        return all[k - 1].spec->name;
+    if (k + 1 < n && ingress_route_equal(all[k + 1].route, w->route))
+        return all[k + 1].spec->name;
+    const struct ingress_claim *owner = ingress_claims_owner(c, w->route);
+    struct ulid claim = ingress_names_get(&w->spec->mesh, w->index).name_claim;
+
+    /* An owner that is in the request gives the route up, or it would be a neighbour. */
+    if (!owner || spec_claims_requested(request, owner->service->row.name) ||
+        (ulid_equal(&owner->name_claim, &claim) && !ingress_route_equal(owner->route, w->route)))
+        return (struct bytes){0};
+    return owner->service->row.name;
+}
+
+bool spec_claims_validate(const struct catalog *c, const struct apply *request,
+                          struct validate_error *err)
+{
+    struct arena mem = {0};
+    uint32_t n;
+    const struct wanted_route *all = list_routes(request, &n, &mem);
+    struct bytes rival = {0};
+
+    for (uint32_t k = 0; k < n && !rival.len; k++) {
+        struct ingress_route route = all[k].route;
+
+        rival = find_rival(c, request, all, n, k);
+        if (!rival.len)
+            continue;
+        err->service = all[k].spec->name;
+        buf_printf(&err->text,
+                   "the ingress " BYTES_FMT BYTES_FMT " belongs to the service " BYTES_FMT
+                   ": choose another name or path, or remove it from that service in the same file",
+                   BYTES_ARG(route.name), BYTES_ARG(route.path.len ? route.path : bytes_str("/")),
+                   BYTES_ARG(rival));
+    }
+    arena_deinit(&mem);
+    return !rival.len;
+}

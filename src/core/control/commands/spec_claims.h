@@ -1,0 +1,31 @@
+#ifndef KITH_CONTROL_SPEC_CLAIMS_H
+#define KITH_CONTROL_SPEC_CLAIMS_H
+/*
+ * The claims that a host records in a specification when it accepts the request: the age of its ingress name
+ * (catalog/ingress_claims.h) and published ports (network/port_claims.h), and the services that it names but its author
+ * may not run. Hosts use these fields later, when the author's roles are not available.
+ */
+#include "core/control/commands/validate.h"
+#include "core/state/turn.h"
+
+struct spec_claims {
+    const struct catalog *catalog;
+    struct turn *turn;
+    const struct authority_subject *who; /* it has passed access/required_permissions.h */
+    struct arena *mem;
+    /* Zero at first. The steps of a batch share it, so that they can share a new name. */
+    struct ulid now;
+};
+
+/* A copy in mem, with those fields replaced. Without `who` they stay: a batch got them when it was submitted. */
+const struct service_spec *spec_claims_apply(struct spec_claims *by,
+                                             const struct service_spec *specs, uint32_t n);
+
+/* False: another service has an ingress name and path that the request claims. */
+bool spec_claims_validate(const struct catalog *c, const struct apply *request,
+                          struct validate_error *err);
+
+/* The specification with this name in the request; NULL: there is none. */
+const struct service_spec *spec_claims_requested(const struct apply *request, struct bytes name);
+
+#endif

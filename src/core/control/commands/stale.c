@@ -1,0 +1,317 @@
+#include "core/control/commands/stale.h"
+
+#include "core/control/catalog/names.h"
+#include "core/control/catalog/versions.h"
+#include "core/control/control_internal.h"
+#include "core/control/services/references.h"
+#include "lib/base/mem.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+struct search {
+    const struct catalog *catalog;
+    const struct turn *turn;
+    stale_fn *found;
+    void *arg;
+    struct ulid *kept; /* versions and renamed services that commands refer to, in order */
+    size_t kept_n;
+    struct arena mem; /* of one row */
+};
+
+static void tell(struct search *s, const struct row *row, struct bytes subject, const char *why,
+                 const char *remedy)
+{
+    s->found(s->arg, &(struct stale){row, subject, why, remedy});
+}
+
+static struct ulid id_at(struct bytes key, size_t offset)
+{
+    struct ulid id = {{0}};
+
+    if (key.len >= offset + sizeof(id.b))
+        memcpy(id.b, key.data + offset, sizeof(id.b));
+    return id;
+}
+
+static struct bytes text_of(struct search *s, const struct ulid *id)
+{
+    return arena_bytes(&s->mem, bytes_str(ulid_text(id).s));
+}
+
+static bool is_older(const struct search *s, const struct row *row, kith_time than_us)
+{
+    return hlc_wall_us(row->version.minor) + than_us < s->turn->wall_us;
+}
+
+/* ---- what commands refer to ---- */
+
+static int by_id(const void *a, const void *b)
+{
+    return ulid_compare(a, b);
+}
+
+static void keep(struct search *s, const struct ulid *id)
+{
+    if (!(s->kept_n & (s->kept_n - 1))) /* room doubles */
+        s->kept = mem_grow(s->kept, s->kept_n ? 2 * s->kept_n : 1, sizeof(*s->kept));
+    s->kept[s->kept_n++] = *id;
+}
+
+static void look_at_command(struct search *s, const struct row *row)
+{
+    struct command_row command;
+    struct wire_error err;
+
+    if (command_row_decode(&command, row->value, &s->mem, &err))
+        return;
+    for (uint32_t k = 0; k < command.altered_n; k++) {
+        const struct alteration *a = &command.altered[k];
+
+        if (a->aspect == ASPECT_NAME)
+            keep(s, &a->of);
+        if (a->aspect == ASPECT_VERSION)
+            keep(s, &a->from.id);
+        if (a->aspect == ASPECT_VERSION || a->aspect == ASPECT_CREATED)
+            keep(s, &a->to.id);
+    }
+}
+
+static bool is_kept(const struct search *s, const struct ulid *id)
+{
+    size_t low = 0, high = s->kept_n;
+
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+
+        if (ulid_compare(&s->kept[middle], id) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low < s->kept_n && ulid_equal(&s->kept[low], id);
+}
+
+/* ---- services ---- */
+
+static bool is_absent(const struct search *s, const struct ulid *id)
+{
+    const struct service *service = catalog_get(s->catalog, id);
+
+    return !service || (!service->known && !service->unread && !service->instances.count);
+}
+
+static void look_at_part(struct search *s, const struct row *row)
+{
+    struct ulid id = id_at(row->key, 0);
+
+    if (is_absent(s, &id) && is_older(s, row, STALE_AFTER))
+        tell(s, row, text_of(s, &id), "its service does not exist", NULL);
+}
+
+static bool is_in_use(const struct search *s, const struct service *service,
+                      const struct ulid *version)
+{
+    struct ulid at = service->row.spec, applied = service_applied(service);
+    const struct instance *i;
+
+    if (ulid_equal(version, &applied) || is_kept(s, version))
+        return true;
+    INSTANCES_FOREACH (i, service_instances(service)) {
+        if (ulid_equal(instance_spec(i), version))
+            return true;
+    }
+    for (unsigned k = 0; k < STALE_VERSIONS; k++) {
+        struct ulid later = at;
+
+        if (ulid_equal(version, &at))
+            return true;
+        if (!version_before(s->turn->state, &service->id, &later, &at))
+            break;
+    }
+    return false;
+}
+
+/* Rows of the tables spec and version. */
+static void look_at_version(struct search *s, const struct row *row)
+{
+    struct ulid id = id_at(row->key, 0), version = id_at(row->key, sizeof(id.b));
+    const struct service *service = catalog_get(s->catalog, &id);
+
+    if (!service || !service->known)
+        look_at_part(s, row);
+    else if (service_has_spec(service) && is_older(s, row, STALE_AFTER) &&
+             !is_in_use(s, service, &version))
+        tell(s, row, service->row.name, "old versions that nothing refers to", NULL);
+}
+
+static void look_at_service(struct search *s, const struct row *row)
+{
+    struct ulid id = id_at(row->key, 0);
+    const struct service *service = catalog_get(s->catalog, &id);
+    const char *why = NULL;
+
+    if (!service || !service->known)
+        return;
+    if (service_is_alias(s->catalog, service) &&
+        names_next_former(s->catalog, &id, &(struct bytes){0}))
+        why =
+            "another service took its new name during a network partition: to keep it, `kith undo` its rename";
+    else if (service_is_alias(s->catalog, service))
+        why = "it was created twice, and the other one is in effect";
+    else if (service->row.desired == DESIRED_REMOVED && is_older(s, row, STALE_REMOVAL))
+        why = "its removal is stuck";
+    else if (!service_has_spec(service) && is_older(s, row, STALE_AFTER))
+        why = "its specification is missing";
+    if (why)
+        tell(s, row, service->row.name, why,
+             arena_printf(&s->mem, "kith rm --force %s", ulid_text(&id).s));
+}
+
+/* Some instance still runs with a version that has the name. */
+static bool is_run_with(struct search *s, struct bytes name)
+{
+    const struct instance *i;
+
+    INSTANCES_FOREACH (i, &s->catalog->instances) {
+        if (!ulid_equal(instance_spec(i), &i->service->row.spec) &&
+            references_have(
+                version_spec(s->turn->state, &i->service->id, instance_spec(i), &s->mem), name))
+            return true;
+    }
+    return false;
+}
+
+static void look_at_name(struct search *s, const struct row *row)
+{
+    const struct service *service = catalog_find(s->catalog, row->key);
+    const char *key;
+    struct ulid id;
+
+    if (!names_find(&s->catalog->names, row->key, &id) || !is_older(s, row, STALE_AFTER))
+        return;
+    if (is_absent(s, &id))
+        tell(s, row, row->key, "its service does not exist", NULL);
+    else if (service && !bytes_equal(service->row.name, row->key) && !is_kept(s, &id) &&
+             !references_holder(s->catalog, row->key, &key) && !is_run_with(s, row->key))
+        tell(s, row, row->key, "a previous name that nothing refers to", NULL);
+}
+
+/* ---- hosts ---- */
+
+static void look_at_own(struct search *s, const struct row *row)
+{
+    struct ulid node = id_at(row->key, 0);
+    const struct member *m = members_get(s->catalog->members, &node);
+
+    if (m && m->row && !m->forgotten && !m->restarting && m->state == MEMBER_STATE_DEAD)
+        tell(s, row, m->row->name,
+             "its host is dead: forget it only if it and its data will not come back",
+             arena_printf(&s->mem, "kith forget " BYTES_FMT, BYTES_ARG(m->row->name)));
+}
+
+static void look_at_data(struct search *s, const struct row *row)
+{
+    struct ulid lineage = id_at(row->key, sizeof(lineage.b));
+    struct data_row data;
+    struct wire_error err;
+
+    if (data_row_decode(&data, row->value, &s->mem, &err))
+        return;
+    if (!references_data_owner(s->catalog, data.service))
+        tell(s, row, data.service, "data of a service that was removed",
+             arena_printf(&s->mem, "kith rm --purge " BYTES_FMT, BYTES_ARG(data.service)));
+    else if (data.aside)
+        tell(s, row, data.service, "orphaned data that its slot no longer uses",
+             arena_printf(&s->mem, "kith data " BYTES_FMT " --remove %s", BYTES_ARG(data.service),
+                          ulid_text(&lineage).s));
+}
+
+static void walk(struct search *s, enum table_id table,
+                 void (*look_at)(struct search *s, const struct row *row))
+{
+    struct row row = {0};
+
+    while (state_walk(s->turn->state, table, &row)) {
+        look_at(s, &row);
+        arena_reset(&s->mem);
+    }
+}
+
+void stale_walk(const struct context *c, const struct turn *t, stale_fn *found, void *arg)
+{
+    struct search s = {.catalog = &c->catalog, .turn = t, .found = found, .arg = arg};
+
+    walk(&s, TABLE_ID_COMMAND, look_at_command);
+    if (s.kept_n)
+        qsort(s.kept, s.kept_n, sizeof(*s.kept), by_id);
+    walk(&s, TABLE_ID_MEMBER, look_at_own);
+    walk(&s, TABLE_ID_INSTANCE, look_at_own);
+    walk(&s, TABLE_ID_REGISTRATION, look_at_own);
+    walk(&s, TABLE_ID_SESSION, look_at_own);
+    walk(&s, TABLE_ID_SERVICE, look_at_service);
+    walk(&s, TABLE_ID_DATA, look_at_data);
+    walk(&s, TABLE_ID_NAME, look_at_name);
+    /* Specifications first: a bad one whose verdict went before it would count as good. */
+    walk(&s, TABLE_ID_SPEC, look_at_version);
+    walk(&s, TABLE_ID_VERSION, look_at_version);
+    walk(&s, TABLE_ID_COUNT, look_at_part);
+    walk(&s, TABLE_ID_PLACEMENT, look_at_part);
+    walk(&s, TABLE_ID_TRIAL, look_at_part);
+    walk(&s, TABLE_ID_SERVICE_ADDRESS, look_at_part);
+    mem_free(s.kept);
+    arena_deinit(&s.mem);
+}
+
+/* ---- collected ---- */
+
+struct collection {
+    struct {
+        enum table_id table;
+        struct bytes key;
+        uint64_t major;
+    } rows[STALE_COLLECTS];
+    uint32_t count, left;
+    struct arena *mem;
+};
+
+static void gather(void *arg, const struct stale *one)
+{
+    struct collection *all = arg;
+
+    if (one->remedy)
+        return;
+    if (all->count == STALE_COLLECTS) {
+        all->left++;
+        return;
+    }
+    all->rows[all->count].table = one->row->table;
+    all->rows[all->count].key = arena_bytes(all->mem, one->row->key);
+    all->rows[all->count++].major = one->row->version.major + 1;
+}
+
+void stale_collect(struct draft *r)
+{
+    struct context *c = &r->control->context;
+    struct collection *all = arena_alloc(&r->mem, sizeof(*all));
+
+    /* The other side of a cut may refer to what nothing here does. */
+    if (!quorum_lives(quorum_of(&c->catalog))) {
+        turn_fail(
+            r->turn, r->in, FAIL_CODE_NO_MAJORITY, "%s",
+            quorum_say(&r->mem, &c->catalog, "collecting needs a majority of the voters: ", ""));
+        return;
+    }
+    all->mem = &r->mem;
+    stale_walk(c, r->turn, gather, all);
+    for (uint32_t k = 0; k < all->count; k++)
+        (void)context_delete(c, r->turn, all->rows[k].table, all->rows[k].key, all->rows[k].major);
+    if (all->count)
+        buf_printf(&r->text, "collected %u row%s", all->count, all->count == 1 ? "" : "s");
+    else
+        buf_str(&r->text, "there is nothing to collect");
+    if (all->left)
+        buf_printf(&r->text, "; %u more remain for the next run", all->left);
+    r->altered.lasting = all->count ? "it deleted rows" : NULL;
+    draft_accept(r);
+}

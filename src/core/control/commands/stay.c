@@ -1,0 +1,213 @@
+#include "core/control/commands/stay.h"
+
+#include "core/control/commands/moving.h"
+#include "core/control/control_internal.h"
+#include "core/control/host/data_dirs.h"
+#include "core/control/placement/hold.h"
+#include "core/control/services/references.h"
+#include "core/state/cordon_rows.h"
+#include "core/state/journal.h"
+#include "lib/base/mem.h"
+
+#include <string.h>
+
+#define DROP      DATA_DIRS_DROP
+#define DRAIN     DRAINED_PREFIX
+#define REBALANCE "rebalance/" /* and no id */
+
+/* The id behind a prefix. */
+static bool id_behind(struct bytes key, const char *prefix, struct ulid *ret)
+{
+    size_t len = bytes_str(prefix).len;
+
+    return key.len > len && memcmp(key.data, prefix, len) == 0 &&
+           ulid_parse(ret, bytes_of(key.data + len, key.len - len)) == 0;
+}
+
+static struct bytes key_of(struct arena *mem, const char *prefix, const struct ulid *id)
+{
+    return bytes_str(arena_printf(mem, "%s%s", prefix, ulid_text(id).s));
+}
+
+static void put(struct draft *r, const char *prefix, const struct ulid *id, kith_time keep_us)
+{
+    struct stay_row row = {.command = r->id, .at_ms = r->turn->wall_us / KITH_MS};
+    struct bytes key = key_of(&r->mem, prefix, id);
+    struct buf value = {0};
+
+    stay_row_encode(&value, &row);
+    if (state_put(r->turn->state, TABLE_ID_CLUSTER, key, buf_bytes(&value), /* major= */ 0,
+                  keep_us ? row.at_ms + keep_us / KITH_MS : 0) == 0)
+        stay_row(r->control, r->turn, state_get(r->turn->state, TABLE_ID_CLUSTER, key));
+    buf_deinit(&value);
+}
+
+/* ---- data ---- */
+
+static const struct row *find_data(const struct catalog *c, const struct turn *t,
+                                   struct bytes service, const struct ulid *lineage,
+                                   struct data_row *says, struct ulid *ret_node, struct arena *mem)
+{
+    static const struct bytes all;
+    struct wire_error err;
+
+    for (const struct row *row = state_first(t->state, TABLE_ID_DATA, all); row;
+         row = state_next(t->state, row, all)) {
+        if (row->key.len != 32 || memcmp(row->key.data + 16, lineage->b, 16) != 0 ||
+            data_row_decode(says, arena_bytes(mem, row->value), mem, &err) != 0 ||
+            !references_are_one(c, says->service, service))
+            continue;
+        memcpy(ret_node->b, row->key.data, 16);
+        return row;
+    }
+    return NULL;
+}
+
+static void drop_data(struct draft *r, const struct change *request)
+{
+    const struct catalog *c = &r->control->context.catalog;
+    struct data_row says;
+    struct ulid node;
+
+    if (!find_data(c, r->turn, request->service, &request->data, &says, &node, &r->mem)) {
+        turn_fail(r->turn, r->in, FAIL_CODE_NOT_FOUND,
+                  "no host has data %s of " BYTES_FMT ": `kith data " BYTES_FMT "` lists its data",
+                  ulid_text(&request->data).s, BYTES_ARG(request->service),
+                  BYTES_ARG(request->service));
+        return;
+    }
+    struct bytes host = node_name(c, &node);
+
+    const struct volume *volume = volumes_get(&c->volumes, &request->data);
+
+    if (hold_is_current(c, &says, volume ? &volume->home : &node, &request->data)) {
+        buf_printf(&r->text, "slot " BYTES_FMT " is using this data: `kith rm` the service first",
+                   BYTES_ARG(says.slot));
+        draft_reject(r, request->service);
+        return;
+    }
+    buf_printf(&r->text, BYTES_FMT " removes data %s of slot " BYTES_FMT, BYTES_ARG(host),
+               ulid_text(&request->data).s, BYTES_ARG(says.slot));
+    if (!node_lives(c, &node))
+        buf_str(&r->text, " when it comes back");
+    put(r, DROP, &request->data, STAY_DROP_KEEP);
+    r->altered.lasting = "it removed data";
+    draft_accept(r);
+}
+
+uint32_t stay_drop_all(struct draft *r, struct bytes service)
+{
+    struct ulid *all = NULL;
+    struct row row = {0};
+    uint32_t n = 0;
+
+    /* The lineages first: this host's own rows go as they are dropped. */
+    while (state_walk(r->turn->state, TABLE_ID_DATA, &row)) {
+        struct data_row says;
+        struct wire_error err;
+
+        if (data_row_decode(&says, row.value, &r->mem, &err) ||
+            !references_are_one(&r->control->context.catalog, says.service, service))
+            continue;
+        all = mem_grow(all, n + 1, sizeof(*all));
+        memcpy(all[n++].b, row.key.data + sizeof(all->b), sizeof(all->b));
+    }
+    for (uint32_t k = 0; k < n; k++)
+        put(r, DROP, &all[k], STAY_DROP_KEEP);
+    mem_free(all);
+    return n;
+}
+
+void stay_drain(struct draft *r, const struct ulid *node, bool on)
+{
+    struct bytes key = key_of(&r->mem, DRAIN, node);
+    struct row gone = {.table = TABLE_ID_CLUSTER, .key = key, .flags = ROW_TOMBSTONE};
+
+    if (drains_has(&r->control->context.drains, node) != on)
+        altered_add(&r->altered, &(struct alteration){.of = *node,
+                                                      .aspect = ASPECT_DRAINED,
+                                                      .from = {.number = !on},
+                                                      .to = {.number = on}});
+    if (on)
+        put(r, DRAIN, node, /* keep_us= */ 0);
+    else if (!context_delete(&r->control->context, r->turn, TABLE_ID_CLUSTER, key, /* major= */ 0))
+        stay_row(r->control, r->turn, &gone);
+}
+
+static void rebalance(struct draft *r)
+{
+    if (members_feature(r->control->context.catalog.members) < MOVING_LEVEL) {
+        buf_str(&r->text, "some hosts run an earlier version: upgrade them first");
+        draft_reject(r, (struct bytes){0});
+        return;
+    }
+    buf_str(&r->text,
+            "instances move off busy hosts, one at a time, while their services are healthy");
+    put(r, REBALANCE, &(struct ulid){0}, REBALANCE_KEEP);
+    draft_accept(r);
+}
+
+bool stay_carry_out(struct draft *r, const struct change *request)
+{
+    switch (request->kind) {
+    case COMMAND_KIND_MOVE:
+        moving_move(r, request);
+        return true;
+    case COMMAND_KIND_DRAIN:
+    case COMMAND_KIND_UNDRAIN:
+        moving_drain(r, request, request->kind == COMMAND_KIND_DRAIN);
+        return true;
+    case COMMAND_KIND_DROP_DATA:
+        drop_data(r, request);
+        return true;
+    case COMMAND_KIND_REBALANCE:
+        rebalance(r);
+        return true;
+    default:
+        return false;
+    }
+}
+
+/* ---- on every host ---- */
+
+/* Somebody asked, and not too long ago. */
+static void take_rebalance(struct balance *balance, struct context *c, const struct turn *t,
+                           const struct row *row)
+{
+    struct stay_row says;
+    struct arena mem = {0};
+    struct wire_error err;
+
+    if (stay_row_decode(&says, row->value, &mem, &err) == 0 &&
+        says.at_ms + REBALANCE_KEEP / KITH_MS > t->wall_us / KITH_MS) {
+        balance_ask(balance, says.at_ms);
+        c->dirty = true;
+    }
+    arena_deinit(&mem);
+}
+
+static void take_drain(struct context *c, struct turn *t, const struct ulid *node, bool on)
+{
+    struct bytes name = node_name(&c->catalog, node);
+
+    if (!drains_set(&c->drains, node, on))
+        return;
+    journal_add(t->journal, t->wall_us / KITH_MS, on ? "member-drained" : "member-undrained", name,
+                "%s",
+                on ? "instances that can run elsewhere are moved" : "it is schedulable again");
+    effect_log(t->out, LOG_INFO_, BYTES_FMT " %s", BYTES_ARG(name),
+               on ? "is drained" : "is schedulable again");
+}
+
+void stay_row(struct control *c, struct turn *t, const struct row *row)
+{
+    struct ulid id;
+
+    if (!(row->flags & ROW_TOMBSTONE) && id_behind(row->key, REBALANCE, &id))
+        take_rebalance(&c->balance, &c->context, t, row);
+
+    if (!(row->flags & ROW_TOMBSTONE) && id_behind(row->key, DROP, &id))
+        data_dirs_drop(&c->locals, &c->context, t, &id);
+    if (id_behind(row->key, DRAIN, &id))
+        take_drain(&c->context, t, &id, !(row->flags & ROW_TOMBSTONE));
+}

@@ -1,0 +1,21 @@
+#ifndef KITH_CONTROL_UNDO_H
+#define KITH_CONTROL_UNDO_H
+/*
+ * Shows and restores values that were overwritten by concurrent writes (state_conflicts()).
+ *
+ * Counts and services can be restored: an ordinary command writes the losing value again. Other conflicts are only
+ * shown: specifications and commands are immutable, a name goes to the service with the lowest id, and admissions and
+ * cluster settings have their own commands.
+ */
+#include "core/control/commands/draft.h"
+
+struct context;
+
+/* get_conflicts. */
+void undo_answer(struct context *c, struct turn *t, const struct incoming *in);
+/* Brings one back, or answers why not. */
+void undo(struct draft *r, uint64_t conflict);
+/* As people read and write it. In mem. */
+struct bytes undo_id(struct arena *mem, uint64_t conflict);
+
+#endif

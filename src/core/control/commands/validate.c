@@ -1,0 +1,514 @@
+#include "core/control/commands/validate.h"
+
+#include "core/control/catalog/mentions.h"
+#include "core/control/catalog/spec_fields.h"
+#include "core/control/commands/validate_affinity.h"
+#include "core/control/commands/validate_mesh.h"
+#include "core/control/commands/validate_network.h"
+#include "core/control/services/bus.h"
+#include "core/control/services/schedule.h"
+#include "core/wire/config_rules.h"
+#include "core/wire/container_rules.h"
+#include "lib/base/ascii.h"
+#include "lib/base/name_syntax.h"
+#include "lib/base/variables.h"
+#include "lib/graph/cycles.h"
+#include "lib/graph/graph_query.h"
+
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define SIGNAL_MAX   64
+#define VET_FILE_MAX 32768u
+
+static bool bad(struct validate_error *err, struct bytes service, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+
+static bool bad(struct validate_error *err, struct bytes service, const char *format, ...)
+{
+    va_list args;
+
+    err->service = service;
+    va_start(args, format);
+    buf_vprintf(&err->text, format, args);
+    va_end(args);
+    return false;
+}
+
+static bool has(const struct bytes *names, uint32_t n, struct bytes name)
+{
+    for (uint32_t k = 0; k < n; k++) {
+        if (bytes_equal(names[k], name))
+            return true;
+    }
+    return false;
+}
+
+static bool has_port(const struct service_spec *spec, struct bytes name)
+{
+    for (uint32_t k = 0; k < spec->ports_n; k++) {
+        if (bytes_equal(spec->ports[k].name, name))
+            return true;
+    }
+    return false;
+}
+
+static bool is_known(const struct service_spec *spec, const struct variable *v)
+{
+    static const char *const plain[] = {"addr",    "instance", "slot", "data",
+                                        "devices", "token",    "$"};
+    uint32_t number;
+    struct bytes port;
+
+    if (!v->closed)
+        return false;
+    for (size_t k = 0; k < sizeof(plain) / sizeof(plain[0]); k++) {
+        if (bytes_equal_str(v->name, plain[k]) && !v->arg.len)
+            return true;
+    }
+    if (bytes_equal_str(v->name, "artifact"))
+        return !v->arg.len && spec->artifact.url.len;
+    if (bytes_equal_str(v->name, "port"))
+        return has_port(spec, v->arg);
+    if (bytes_equal_str(v->name, "slot"))
+        return variable_slot(v->arg, &number, &port) && has_port(spec, port);
+    if (bytes_equal_str(v->name, "mesh") && v->arg.len && memchr(v->arg.data, '@', v->arg.len))
+        return true; /* of another cluster */
+    if (bytes_equal_str(v->name, "messages"))
+        return bus_value_known(spec, v->arg);
+    return (bytes_equal_str(v->name, "endpoint") || bytes_equal_str(v->name, "mesh")) &&
+           (has(spec->needs, spec->needs_n, v->arg) || has(spec->wants, spec->wants_n, v->arg));
+}
+
+static bool vet_variables(const struct service_spec *spec, struct bytes text,
+                          struct validate_error *err)
+{
+    struct variable v = {0};
+
+    while (variable_next(text, v.end, &v)) {
+        if (!is_known(spec, &v))
+            return bad(
+                err, spec->name,
+                "unknown variable " BYTES_FMT
+                ": use addr, instance, slot, data, port.NAME for its ports, or endpoint.NAME and mesh.NAME for a service in needs or wants",
+                (int)(v.end - v.start), (const char *)text.data + v.start);
+    }
+    return true;
+}
+
+struct vetting {
+    const struct service_spec *spec;
+    struct validate_error *err;
+};
+
+static bool vet_value(void *arg, const struct spec_value *value)
+{
+    const struct vetting *v = arg;
+
+    return vet_variables(v->spec, *value->text, v->err);
+}
+
+static bool vet_all_variables(const struct service_spec *spec, struct validate_error *err)
+{
+    return spec_walk_names(spec, SPEC_NAMES(VARIABLES), vet_value, &(struct vetting){spec, err});
+}
+
+static bool vet_files(const struct service_spec *spec, struct validate_error *err)
+{
+    bool boxed = spec->container.image.len != 0;
+
+    for (uint32_t k = 0; k < spec->files_n; k++) {
+        const struct file_spec *f = &spec->files[k];
+        bool rooted = f->path.len && f->path.data[0] == '/';
+
+        if (rooted != boxed || f->mode > 0777 || f->signal > SIGNAL_MAX ||
+            !relpath_ok(bytes_of(f->path.data + rooted, f->path.len - rooted)))
+            return bad(err, spec->name,
+                       "its file " BYTES_FMT " has an invalid path, mode or signal",
+                       BYTES_ARG(f->path));
+        if (f->text.len > VET_FILE_MAX)
+            return bad(err, spec->name, "its file " BYTES_FMT " is over %u KiB", BYTES_ARG(f->path),
+                       VET_FILE_MAX / 1024);
+    }
+    return true;
+}
+
+static bool vet_artifact(const struct service_spec *spec, struct validate_error *err)
+{
+    const struct artifact_spec *a = &spec->artifact;
+    bool good = a->sha256.len == 64 && !spec->container.image.len;
+
+    for (size_t k = 0; k < a->sha256.len; k++) {
+        uint8_t ch = a->sha256.data[k];
+
+        good = good && ascii_lower_hex_value(ch) >= 0;
+    }
+    if (a->url.len && !good)
+        return bad(
+            err, spec->name,
+            "its artifact needs a checksum of 64 hexadecimal digits, and cannot be used with a container");
+    return true;
+}
+
+static bool vet_check(const struct service_spec *spec, const struct check_spec *check,
+                      struct validate_error *err)
+{
+    if (!check)
+        return true;
+    if (check->kind == CHECK_KIND_NONE && check != &spec->check)
+        return bad(err, spec->name, "its startup or liveness check has no type");
+    if (check->kind == CHECK_KIND_EXEC && !check->argv_n)
+        return bad(err, spec->name, "its check has no command");
+    if ((check->kind == CHECK_KIND_HTTP || check->kind == CHECK_KIND_TCP) &&
+        !(check->port.len ? has_port(spec, check->port) : spec->ports_n))
+        return bad(err, spec->name, "its check uses port " BYTES_FMT ", which it does not declare",
+                   BYTES_ARG(check->port));
+    return true;
+}
+
+static bool vet_ports(const struct service_spec *spec, struct validate_error *err)
+{
+    for (uint32_t k = 0; k < spec->ports_n; k++) {
+        for (uint32_t j = 0; j < k; j++) {
+            if (bytes_equal(spec->ports[j].name, spec->ports[k].name))
+                return bad(err, spec->name, "port " BYTES_FMT " is declared twice",
+                           BYTES_ARG(spec->ports[k].name));
+        }
+    }
+    return true;
+}
+
+static bool vet_scale(const struct service_spec *spec, struct validate_error *err)
+{
+    const struct scale_spec *s = &spec->scale;
+
+    if (!s->max && !s->min)
+        return true;
+    if (s->min > s->max)
+        return bad(err, spec->name, "scale.min %u is greater than scale.max %u", s->min, s->max);
+    if (s->max > VALIDATE_COUNT_MAX)
+        return bad(err, spec->name, "scale.max %u exceeds the limit of %u", s->max,
+                   VALIDATE_COUNT_MAX);
+    if (spec->every_host || spec->job.kind != JOB_KIND_NONE)
+        return bad(
+            err, spec->name,
+            "scale needs a service with a count: it does not apply to jobs or to `count: every`");
+    if (s->cpu_min > s->cpu_max || s->memory_min > s->memory_max)
+        return bad(err, spec->name, "scale.cpu and scale.memory: min is greater than max");
+    if (s->cpu_max && s->by == SCALE_BY_CPU && s->min < s->max)
+        return bad(
+            err, spec->name,
+            "scale.cpu: the instance count already scales by CPU: use by: requests, or set min equal to max");
+    if (!s->min && (s->by == SCALE_BY_CPU || spec->mesh.kind == MESH_KIND_NONE))
+        return bad(
+            err, spec->name,
+            "scale.min 0 requires `mesh:` and by: requests, so that the mesh can detect incoming requests");
+    if (s->by == SCALE_BY_LATENCY && !spec->sla.latency_p95_ms)
+        return bad(err, spec->name,
+                   "scaling by latency requires an objective: sla: {latency_p95: 200ms}");
+    return true;
+}
+
+static bool vet_spec(const struct service_spec *spec, struct validate_error *err)
+{
+    if (!label_ok(spec->name))
+        return bad(err, spec->name, VALIDATE_NAME_RULE);
+    if (!spec->container.image.len && (!spec->argv_n || !spec->argv[0].len))
+        return bad(err, spec->name, "it has nothing to run");
+    if (!spec->every_host && spec->count > VALIDATE_COUNT_MAX)
+        return bad(err, spec->name, "count %u exceeds the limit of %u", spec->count,
+                   VALIDATE_COUNT_MAX);
+    if (!vet_scale(spec, err))
+        return false;
+    if (spec->job.kind != JOB_KIND_NONE && schedule_problem(&spec->job))
+        return bad(err, spec->name, "its job: %s", schedule_problem(&spec->job));
+    if (spec->job.kind != JOB_KIND_NONE &&
+        (spec->count || spec->every_host || spec->on_exit == ON_EXIT_RESTART))
+        return bad(err, spec->name, "a job has no count, and must exit");
+    if (spec->job.kind != JOB_KIND_NONE && spec->partition == PARTITION_OWNER)
+        return bad(err, spec->name,
+                   "a job has no owner: a majority of the hosts decides where each run starts");
+    if (has(spec->needs, spec->needs_n, spec->name))
+        return bad(err, spec->name, "it needs itself");
+    if (spec->stop.signal > SIGNAL_MAX)
+        return bad(err, spec->name, "there is no signal %u", spec->stop.signal);
+    if (!container_rules_settings(spec, &err->text) || !config_rules_check(spec, &err->text)) {
+        err->service = spec->name;
+        return false;
+    }
+    return vet_ports(spec, err) && vet_check(spec, &spec->check, err) &&
+           vet_check(spec, spec->startup, err) && vet_check(spec, spec->liveness, err) &&
+           vet_files(spec, err) && vet_artifact(spec, err) && vet_all_variables(spec, err);
+}
+
+static const struct ulid *find_id(const struct catalog *c, const struct apply *request,
+                                  const struct ulid *ids, struct bytes name)
+{
+    const struct service *s;
+
+    for (uint32_t k = 0; k < request->specs_n; k++) {
+        if (bytes_equal(request->specs[k].name, name))
+            return &ids[k];
+    }
+    s = catalog_find(c, name);
+    return s && s->row.desired != DESIRED_REMOVED ? &s->id : NULL;
+}
+
+static bool in_request(const struct apply *request, const struct ulid *ids, const struct ulid *id)
+{
+    for (uint32_t k = 0; k < request->specs_n; k++) {
+        if (ulid_equal(&ids[k], id))
+            return true;
+    }
+    return false;
+}
+
+/* The graph as it is, without the edges that the request states again. */
+static struct graph *graph_without(const struct catalog *c, const struct apply *request,
+                                   const struct ulid *ids)
+{
+    struct graph *g = graph_new();
+    struct arena mem = {0};
+    struct graph_edges edges = graph_edges(c->graph, &mem);
+
+    for (size_t k = 0; k < edges.count; k++) {
+        const struct graph_edge *e = &edges.edges[k];
+
+        if (!e->held && !in_request(request, ids, &e->from))
+            (void)graph_set_edge(g, &e->from, &e->to, e->rank);
+    }
+    arena_deinit(&mem);
+    return g;
+}
+
+static struct bytes name_of(const struct catalog *c, const struct apply *request,
+                            const struct ulid *ids, const struct ulid *id)
+{
+    const struct service *s;
+
+    for (uint32_t k = 0; k < request->specs_n; k++) {
+        if (ulid_equal(&ids[k], id))
+            return request->specs[k].name;
+    }
+    s = catalog_get(c, id);
+    return s && s->known ? s->row.name : bytes_str("?");
+}
+
+static bool say_cycle(const struct catalog *c, const struct apply *request, const struct ulid *ids,
+                      const struct graph *g, const struct ulid *from, const struct ulid *to,
+                      struct validate_error *err)
+{
+    struct arena mem = {0};
+    struct graph_ids path = graph_cycle_path(g, from, to, &mem);
+
+    bad(err, name_of(c, request, ids, from), "its dependencies form a cycle: ");
+    for (size_t k = 0; k < path.count; k++)
+        buf_printf(&err->text, "%s" BYTES_FMT, k ? " needs " : "",
+                   BYTES_ARG(name_of(c, request, ids, &path.ids[k])));
+    arena_deinit(&mem);
+    return false;
+}
+
+/* Services that have waited for a name need the service that the request creates with it. */
+static void add_waiting(struct graph *g, const struct catalog *c, const struct apply *request,
+                        const struct ulid *ids)
+{
+    for (uint32_t k = 0; k < request->specs_n; k++) {
+        struct bytes name = request->specs[k].name;
+        const struct mention *m = catalog_find(c, name) ? NULL : mentions_first(c, name);
+
+        for (; m; m = mentions_next(m)) {
+            if (!in_request(request, ids, &m->service->id) &&
+                !bytes_equal(m->service->row.name, name))
+                (void)graph_set_edge(g, &m->service->id, &ids[k],
+                                     (struct graph_rank){.id = ids[k]});
+        }
+    }
+}
+
+bool validate_cycles(const struct catalog *c, const struct apply *request, const struct ulid *ids,
+                     struct validate_error *err)
+{
+    if (!validate_affinity(c, request, err))
+        return false;
+    struct graph *g = graph_without(c, request, ids);
+    bool ok = true;
+
+    add_waiting(g, c, request, ids);
+    for (uint32_t k = 0; ok && k < request->specs_n; k++) {
+        const struct service_spec *spec = &request->specs[k];
+
+        for (uint32_t j = 0; ok && j < spec->needs_n; j++) {
+            const struct ulid *to = find_id(c, request, ids, spec->needs[j]);
+            struct graph_rank last = {.major = UINT64_MAX, .minor = UINT64_MAX, .id = ids[k]};
+
+            if (to && ulid_equal(to, &ids[k]))
+                ok = bad(err, spec->name, "it needs itself, by its previous name " BYTES_FMT,
+                         BYTES_ARG(spec->needs[j]));
+            else if (to && graph_edge_state(c->graph, &ids[k], to) != GRAPH_HELD &&
+                     graph_set_edge(g, &ids[k], to, last) == GRAPH_HELD)
+                ok = say_cycle(c, request, ids, g, &ids[k], to, err);
+        }
+    }
+    graph_free(g);
+    return ok;
+}
+
+struct level_check {
+    uint32_t level;
+    struct buf *what;
+};
+
+static bool is_understood(void *arg, const struct spec_value *value)
+{
+    const struct level_check *check = arg;
+
+    if (value->field->rule.level <= check->level)
+        return true;
+    buf_printf(check->what, "do not support %s", value->top->name);
+    if (value->field != value->top)
+        buf_printf(check->what, ".%s", value->field->name);
+    return false;
+}
+
+bool validate_unknown_at(const struct service_spec *spec, uint32_t feature, struct buf *what)
+{
+    /* Values that came later than their fields, and one consequence that is worth spelling out. */
+    const struct {
+        bool used;
+        uint32_t feature;
+        const char *what;
+    } values[] = {
+        {spec_uses(spec, "$"), FEATURE_DOLLAR, "do not support ${$}"},
+        {spec_uses(spec, "messages"), FEATURE_BUS, "do not support messages"},
+        {spec_uses(spec, "token"), FEATURE_ROLES, "do not support ${token}"},
+        {spec_uses(spec, "mesh"), FEATURE_MESH, "do not support mesh"},
+        {config_rules_is_new_route(&spec->mesh), FEATURE_INGRESS,
+         "do not route this ingress path or wildcard"},
+        {spec->strategy > STRATEGY_PACK, FEATURE_STRATEGY,
+         "do not support the strategies cheap and adaptive"},
+        {spec->partition != PARTITION_AVAILABLE, FEATURE_LEASES,
+         "would run it on each side of a network partition"},
+    };
+
+    for (size_t k = 0; k < sizeof(values) / sizeof(values[0]); k++) {
+        if (values[k].used && feature < values[k].feature) {
+            buf_str(what, values[k].what);
+            return true;
+        }
+    }
+    return !spec_walk(spec, is_understood, &(struct level_check){feature ? feature : 1, what});
+}
+
+static bool vet_level(const struct catalog *c, const struct service_spec *spec,
+                      struct validate_error *err)
+{
+    struct buf what = {0};
+    bool unknown = validate_unknown_at(spec, members_feature(c->members), &what);
+
+    if (unknown)
+        bad(err, spec->name, "hosts with an earlier version of Kith %s: upgrade them first",
+            buf_cstr(&what));
+    buf_deinit(&what);
+    return !unknown;
+}
+
+bool validate_becomes_job(const struct service *s, const struct service_spec *spec)
+{
+    return s && !s->job && spec->job.kind != JOB_KIND_NONE && service_placements(s);
+}
+
+static int compare_names(const void *a, const void *b)
+{
+    return bytes_compare(*(const struct bytes *)a, *(const struct bytes *)b);
+}
+
+static bool vet_unique(const struct apply *request, struct validate_error *err)
+{
+    struct arena mem = {0};
+    struct bytes *names = arena_array(&mem, request->specs_n, sizeof(*names));
+    bool ok = true;
+
+    for (uint32_t k = 0; k < request->specs_n; k++)
+        names[k] = request->specs[k].name;
+    qsort(names, request->specs_n, sizeof(*names), compare_names);
+    for (uint32_t k = 1; ok && k < request->specs_n; k++)
+        ok = !bytes_equal(names[k - 1], names[k]) || bad(err, names[k], "it is defined twice");
+    arena_deinit(&mem);
+    return ok;
+}
+
+bool validate_apply(const struct catalog *c, const struct apply *request, const struct ulid *ids,
+                    struct validate_error *err)
+{
+    if (!request->specs_n)
+        return bad(err, (struct bytes){0}, "the request has no services");
+    if (!vet_unique(request, err))
+        return false;
+    for (uint32_t k = 0; k < request->specs_n; k++) {
+        const struct service_spec *spec = &request->specs[k];
+        const struct service *s = catalog_named(c, spec->name);
+
+        if (s && s->row.desired == DESIRED_REMOVED)
+            return bad(err, spec->name, "it is being removed: apply again when it is gone");
+        if (validate_becomes_job(s, spec))
+            return bad(err, spec->name, VALIDATE_BECOMES_JOB);
+        if (!vet_level(c, spec, err) || !vet_spec(spec, err))
+            return false;
+        if (!validate_mesh(c, request, spec, &err->text) ||
+            !validate_network(c, request, spec, &err->text)) {
+            err->service = spec->name;
+            return false;
+        }
+    }
+    return validate_cycles(c, request, ids, err);
+}
+
+bool validate_closes_cycle(const struct catalog *c, const struct service *s, struct bytes name)
+{
+    struct arena mem = {0};
+    struct graph_ids needed = graph_requirements(c->graph, &s->id, &mem);
+    bool closes = false;
+
+    for (const struct mention *m = mentions_first(c, name); m; m = mentions_next(m)) {
+        for (size_t k = 0; k < needed.count; k++)
+            closes = closes || ulid_equal(&needed.ids[k], &m->service->id);
+    }
+    arena_deinit(&mem);
+    return closes;
+}
+
+struct graph_ids validate_users(const struct catalog *c, const struct service *s, bool remove,
+                                struct arena *mem)
+{
+    struct graph_ids all = graph_impact(c->graph, &s->id, mem);
+    struct ulid *kept = arena_array(mem, all.count, sizeof(*kept));
+    size_t count = 0;
+
+    for (size_t k = all.count; k-- > 0;) {
+        const struct service *user = catalog_get(c, &all.ids[k]);
+
+        if (user && user->known &&
+            (remove ? user->row.desired != DESIRED_REMOVED : service_active(c, user)))
+            kept[count++] = all.ids[k];
+    }
+    return (struct graph_ids){.ids = kept, .count = count};
+}
+
+bool validate_may(const struct authority_subject *who, enum access_right right,
+                  struct bytes service)
+{
+    return !who || may(who, right, authority_one(OBJECT_KIND_SERVICE, service), /* why= */ NULL);
+}
+
+bool validate_user_blocks(const struct catalog *c, const struct authority_subject *who,
+                          const struct service *user, const struct service *s)
+{
+    const struct service_spec *spec = service_spec(c, user);
+
+    if (who)
+        return validate_may(who, ACCESS_RIGHT_RUN, user->row.name);
+    /* A batch runs without its author's roles, so what the author of `user` could do decides. */
+    return !spec || service_holds(c, user, s);
+}

@@ -1,0 +1,133 @@
+#include "core/control/commands/validate_affinity.h"
+
+#include "core/control/catalog/mentions.h"
+#include "core/control/services/affinity.h"
+
+/* The tag that the two require different values of; empty: there is none. */
+static struct bytes disputed_tag(const struct service_spec *a, const struct service_spec *b)
+{
+    for (uint32_t k = 0; k < a->require_n; k++) {
+        for (uint32_t j = 0; j < b->require_n; j++) {
+            if (bytes_equal(a->require[k].key, b->require[j].key) &&
+                !bytes_equal(a->require[k].value, b->require[j].value))
+                return a->require[k].key;
+        }
+    }
+    return (struct bytes){0};
+}
+
+static bool may_share(const struct catalog *c, const struct service_spec *a,
+                      const struct service_spec *b, struct buf *why)
+{
+    struct bytes tag = disputed_tag(a, b);
+
+    if (!tag.len && !affinity_clash(c, a, b))
+        return true;
+    buf_printf(why, "place.with requires " BYTES_FMT " and " BYTES_FMT " on one host, but ",
+               BYTES_ARG(a->name), BYTES_ARG(b->name));
+    if (tag.len)
+        buf_printf(why, "they require different values of the tag " BYTES_FMT, BYTES_ARG(tag));
+    else
+        buf_printf(
+            why, "place.not_with of " BYTES_FMT " forbids that",
+            BYTES_ARG(affinity_says(c, a, AFFINITY_KIND_NOT_WITH, b->name) ? a->name : b->name));
+    return false;
+}
+
+static bool is_possible(const struct catalog *c, const struct affinity_group *g, struct buf *why)
+{
+    if (g->too_many) {
+        buf_printf(why, "place.with would tie more than %u services to one host",
+                   AFFINITY_GROUP_MAX);
+        return false;
+    }
+    if (g->circle.len) {
+        buf_printf(
+            why,
+            "place.with forms a cycle through " BYTES_FMT
+            ", so each would wait for the other: set it in only one of them, or use place.near",
+            BYTES_ARG(g->circle));
+        return false;
+    }
+    for (uint32_t k = 0; k < g->count; k++) {
+        for (uint32_t j = k + 1; j < g->count; j++) {
+            if (!may_share(c, g->members[k], g->members[j], why))
+                return false;
+        }
+    }
+    return true;
+}
+
+/* What went wrong among others, by commands on two sides of a cut, is no reason to refuse this request. */
+static bool is_concerned(const struct affinity_view *v, const struct affinity_group *g)
+{
+    for (uint32_t k = 0; k < g->count; k++) {
+        for (uint32_t j = 0; j < v->applied_n; j++) {
+            if (g->members[k] == &v->applied[j])
+                return true;
+        }
+    }
+    return false;
+}
+
+static bool vet_group(const struct affinity_view *v, const struct service_spec *spec,
+                      struct validate_error *err)
+{
+    struct affinity_group g;
+
+    affinity_group(v, spec, &g);
+    if (!is_concerned(v, &g) || is_possible(v->catalog, &g, &err->text))
+        return true;
+    err->service = spec->name;
+    return false;
+}
+
+/* A service file is told so with its line; this is for those who come by another way, or by a former name. */
+static const char *fault_of(const struct catalog *c, const struct service_spec *spec)
+{
+    for (uint32_t k = 0; k < spec->affinity_n; k++) {
+        if (spec->every_host)
+            return "with `count: every` there is no host to choose: use place.require";
+        if (affinity_says(c, spec, spec->affinity[k].kind, spec->name))
+            return "`place` names the service itself";
+    }
+    return NULL;
+}
+
+bool validate_affinity(const struct catalog *c, const struct apply *request,
+                       struct validate_error *err)
+{
+    struct affinity_view v = {c, request->specs, request->specs_n};
+
+    for (uint32_t k = 0; k < request->specs_n; k++) {
+        const struct service_spec *spec = &request->specs[k];
+        const char *fault = fault_of(c, spec);
+
+        if (fault) {
+            err->service = spec->name;
+            buf_str(&err->text, fault);
+            return false;
+        }
+        if (spec->affinity_n && !vet_group(&v, spec, err))
+            return false;
+    }
+    for (const struct mention *m = mentions_all_rules(c); m; m = mentions_after(m)) {
+        const struct service_spec *spec = affinity_find(&v, m->service->row.name);
+
+        if (spec && !vet_group(&v, spec, err))
+            return false;
+    }
+    return true;
+}
+
+bool validate_affinity_closes_cycle(const struct catalog *c, const struct service_spec *spec,
+                                    struct bytes name)
+{
+    struct affinity_group g;
+    uint32_t k = 0;
+
+    affinity_group(&(struct affinity_view){.catalog = c}, spec, &g);
+    while (k < g.count && !affinity_says(c, g.members[k], AFFINITY_KIND_WITH, name))
+        k++;
+    return k < g.count;
+}

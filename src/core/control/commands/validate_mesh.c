@@ -1,0 +1,80 @@
+#include "core/control/commands/validate_mesh.h"
+
+/* As it will be; NULL: there is none of that name. */
+static const struct service_spec *find(const struct catalog *c, const struct apply *request,
+                                       struct bytes name)
+{
+    for (uint32_t k = 0; k < request->specs_n; k++) {
+        if (bytes_equal(request->specs[k].name, name))
+            return &request->specs[k];
+    }
+    const struct service *s = catalog_find(c, name);
+
+    return s && s->row.desired != DESIRED_REMOVED ? service_spec(c, s) : NULL;
+}
+
+static const char *kind_name(enum mesh_kind kind)
+{
+    return kind == MESH_KIND_TCP ? "tcp" : "http";
+}
+
+/* NULL, too, where it is as it should be. */
+static const struct service_spec *other_kind(const struct catalog *c, const struct apply *request,
+                                             const struct service_spec *spec, struct bytes name)
+{
+    const struct service_spec *other = name.len ? find(c, request, name) : NULL;
+
+    return other && other->mesh.kind != spec->mesh.kind ? other : NULL;
+}
+
+static bool vet_names(const struct catalog *c, const struct apply *request,
+                      const struct service_spec *spec, struct buf *why)
+{
+    const struct mesh_spec *m = &spec->mesh;
+    const char *kind = kind_name(m->kind);
+
+    if (m->fallback.len && !find(c, request, m->fallback)) {
+        buf_printf(why, "its fallback " BYTES_FMT " is neither in this request nor in the cluster",
+                   BYTES_ARG(m->fallback));
+        return false;
+    }
+    if (other_kind(c, request, spec, m->fallback)) {
+        buf_printf(why, "its fallback " BYTES_FMT " has no `mesh: %s`", BYTES_ARG(m->fallback),
+                   kind);
+        return false;
+    }
+    for (uint32_t k = 0; k < m->traffic_n; k++) {
+        if (!other_kind(c, request, spec, m->traffic[k].tag))
+            continue;
+        buf_printf(why, "traffic: the service " BYTES_FMT " has no `mesh: %s`",
+                   BYTES_ARG(m->traffic[k].tag), kind);
+        return false;
+    }
+    return true;
+}
+
+static bool vet_used(const struct catalog *c, const struct apply *request,
+                     const struct service_spec *spec, const struct bytes *names, uint32_t n,
+                     struct buf *why)
+{
+    for (uint32_t k = 0; k < n; k++) {
+        const struct service_spec *other = find(c, request, names[k]);
+
+        if (!other || other->mesh.kind != MESH_KIND_NONE || !spec_uses_of(spec, "mesh", names[k]))
+            continue;
+        buf_printf(why,
+                   "${mesh." BYTES_FMT "} leads nowhere: " BYTES_FMT
+                   " has no `mesh:`; add it, or use ${endpoint." BYTES_FMT "}",
+                   BYTES_ARG(names[k]), BYTES_ARG(names[k]), BYTES_ARG(names[k]));
+        return false;
+    }
+    return true;
+}
+
+bool validate_mesh(const struct catalog *c, const struct apply *request,
+                   const struct service_spec *spec, struct buf *why)
+{
+    return (spec->mesh.kind == MESH_KIND_NONE || vet_names(c, request, spec, why)) &&
+           vet_used(c, request, spec, spec->needs, spec->needs_n, why) &&
+           vet_used(c, request, spec, spec->wants, spec->wants_n, why);
+}

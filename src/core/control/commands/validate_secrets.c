@@ -1,0 +1,72 @@
+#include "core/control/commands/validate_secrets.h"
+
+#include "lib/base/backup_target.h"
+#include "lib/base/name_syntax.h"
+
+static bool vet_use(const struct state *state, const struct secret_use *use, struct buf *why)
+{
+    if (!label_is_variable(use->variable))
+        buf_printf(why, BYTES_FMT " is not a valid variable name", BYTES_ARG(use->variable));
+    else if (!label_ok(use->name) || !state_get(state, TABLE_ID_SECRET, use->name))
+        buf_printf(why,
+                   "there is no secret " BYTES_FMT ": set it first with `kith secret set " BYTES_FMT
+                   "`",
+                   BYTES_ARG(use->name), BYTES_ARG(use->name));
+    else
+        return true;
+    return false;
+}
+
+static bool vet_backup(const struct state *state, const struct backup_spec *backup, struct buf *why)
+{
+    struct secret_use use = {.variable = bytes_str("_"), .name = backup->password};
+
+    if (bytes_equal_str(use.name, BACKUP_PASSWORD_SECRET) &&
+        !state_get(state, TABLE_ID_SECRET, use.name)) {
+        buf_str(why, "backups need a password: run `kith backups init` first");
+        return false;
+    }
+    if (!vet_use(state, &use, why))
+        return false;
+    use.name = backup->credentials;
+    return !use.name.len || vet_use(state, &use, why);
+}
+
+bool validate_secrets(const struct state *state, const struct apply *request,
+                      struct validate_error *err)
+{
+    for (uint32_t k = 0; k < request->specs_n; k++) {
+        const struct service_spec *spec = &request->specs[k];
+
+        for (uint32_t j = 0; j < spec->secrets_n; j++) {
+            if (!vet_use(state, &spec->secrets[j], &err->text)) {
+                err->service = spec->name;
+                return false;
+            }
+        }
+        if (spec->backup && !vet_backup(state, spec->backup, &err->text)) {
+            err->service = spec->name;
+            return false;
+        }
+        if (spec->mesh.certificate.len &&
+            !vet_use(
+                state,
+                &(struct secret_use){.variable = bytes_str("_"), .name = spec->mesh.certificate},
+                &err->text)) {
+            err->service = spec->name;
+            return false;
+        }
+        for (uint32_t j = 0; j < spec->container.mounts_n; j++) {
+            const struct mount_spec *m = &spec->container.mounts[j];
+            struct secret_use use = {.variable = bytes_str("_"), .name = m->secret};
+
+            if (m->kind == MOUNT_KIND_SECRET &&
+                !bytes_starts(m->secret, bytes_str(SEALED_FILE_PREFIX)) &&
+                !vet_use(state, &use, &err->text)) {
+                err->service = spec->name;
+                return false;
+            }
+        }
+    }
+    return true;
+}

@@ -1,0 +1,169 @@
+#include "core/control/commands/validate_volumes.h"
+
+#include "core/control/catalog/backup_rows.h"
+#include "core/control/placement/hold.h"
+#include "lib/base/copy_limits.h"
+#include "lib/base/volume_names.h"
+
+static bool vet_digests(const struct service_spec *spec, struct buf *why)
+{
+    for (uint32_t k = 0; k < spec->container.mounts_n && !why->len; k++) {
+        const struct mount_spec *m = &spec->container.mounts[k];
+        struct bytes blob = m->kind == MOUNT_KIND_CONTENT ? m->content : m->seed;
+
+        if (blob.len && !blob_digest_ok(blob))
+            buf_printf(why,
+                       "the mount at " BYTES_FMT " names the local path " BYTES_FMT
+                       ", which only `kith apply` and `kith deploy` can upload",
+                       BYTES_ARG(m->at), BYTES_ARG(blob));
+    }
+    return !why->len;
+}
+
+static bool vet_mounts(const struct catalog *c, const struct service_spec *spec, uint32_t *new_n,
+                       struct buf *why)
+{
+    const struct service *s = catalog_find(c, spec->name);
+    const struct volume *first = volumes_directory_of(&c->volumes, s ? service_spec(c, s) : spec);
+
+    if (!first && spec_pools_directory(spec) && c->volumes.count + ++*new_n > VOLUMES_MAX) {
+        buf_printf(why, "a cluster has at most %u volumes: remove some", VOLUMES_MAX);
+        return false;
+    }
+    VOLUME_MOUNTS_FOREACH (m, spec) {
+        const struct volume *v = volumes_find(&c->volumes, m->volume);
+
+        first = first ? first : v;
+        if (spec->every_host)
+            buf_printf(why,
+                       "it runs on every host, but the volume " BYTES_FMT
+                       " is on one: give each instance its own directory",
+                       BYTES_ARG(m->volume));
+        else if (!v && m->must_exist)
+            buf_printf(why,
+                       "the external volume " BYTES_FMT
+                       " does not exist: `kith volume create " BYTES_FMT "` makes it",
+                       BYTES_ARG(m->volume), BYTES_ARG(m->volume));
+        else if (!v && c->volumes.count + ++*new_n > VOLUMES_MAX)
+            buf_printf(why, "a cluster has at most %u volumes: remove some", VOLUMES_MAX);
+        else if (v && !ulid_equal(volume_destination(v), volume_destination(first)))
+            buf_printf(why,
+                       "it mounts " BYTES_FMT " on " BYTES_FMT " and " BYTES_FMT " on " BYTES_FMT
+                       ": bring them to one host with `kith volume move`",
+                       BYTES_ARG(first->name), BYTES_ARG(node_called(c, volume_destination(first))),
+                       BYTES_ARG(v->name), BYTES_ARG(node_called(c, volume_destination(v))));
+        if (why->len)
+            return false;
+    }
+    return true;
+}
+
+static bool vet_backup(const struct service_spec *spec, struct buf *why)
+{
+    struct bytes names[BACKUP_PARTS_MAX];
+    struct backup_target target;
+    const char *wrong = backup_target_parse(&target, spec->backup->to);
+    uint32_t volumes_n = backup_volume_names(spec, names);
+
+    if (wrong)
+        buf_printf(why, "backup.to %s", wrong);
+    else if (spec->backup->every_ms < BACKUP_EVERY_MIN_MS)
+        buf_printf(why, "backup.every is at least %u ms", BACKUP_EVERY_MIN_MS);
+    else if (volumes_n > BACKUP_VOLUMES_MAX)
+        buf_printf(why, "a backup covers at most %u volumes", BACKUP_VOLUMES_MAX);
+    else if (!volumes_n && !backup_has_directory(spec))
+        buf_str(why, "it has nothing to back up: a backup covers writable named volumes and the "
+                     "data directory of `data: state`, but no paths of the host");
+    return !why->len;
+}
+
+/* Where it writes to a path of its host; empty: nowhere. */
+static struct bytes find_host_mount(const struct container_spec *container)
+{
+    for (uint32_t k = 0; k < container->volumes_n; k++) {
+        if (!container->volumes[k].read_only && container->volumes[k].host.len)
+            return container->volumes[k].at;
+    }
+    for (uint32_t k = 0; k < container->mounts_n; k++) {
+        if (!container->mounts[k].read_only && container->mounts[k].kind == MOUNT_KIND_HOST)
+            return container->mounts[k].at;
+    }
+    return (struct bytes){0};
+}
+
+static bool vet_standbys(const struct service_spec *spec, struct buf *why)
+{
+    const struct copies_spec *copies = spec->copies;
+    struct bytes local = find_host_mount(&spec->container);
+
+    if (copies->every_ms < COPIES_EVERY_MIN_MS || copies->every_ms > COPIES_EVERY_MAX_MS ||
+        copies->max_loss_ms < copies->every_ms + COPIES_FAILOVER_MS)
+        buf_printf(why, "data.every is 1 s to 24 h, and data.max_loss is at least %u s more",
+                   COPIES_FAILOVER_MS / 1000);
+    else if (local.len)
+        buf_printf(
+            why,
+            "data.copies does not cover paths of the host, and a failover would lose " BYTES_FMT
+            ": mount a volume or a tmpfs there, or make the mount read-only",
+            BYTES_ARG(local));
+    else if (spec->partition == PARTITION_OWNER)
+        buf_str(why, "`partition: owner` keeps it on its host, so it could not fail over: remove "
+                     "that key, and use `failover: manual` under `data`");
+    return !why->len;
+}
+
+static bool vet_copies(const struct service_spec *spec, struct buf *why)
+{
+    const char *key = spec->copies->count ? "data.copies" : "data.snapshots";
+
+    if (!spec->copies->count && !spec->copies->snapshots)
+        buf_str(why, "data.copies or data.snapshots is at least 1");
+    else if (spec->copies->count && !vet_standbys(spec, why))
+        return false;
+    else if (spec->data_wait_ms || (hold_counts(spec) && !spec_pools_directory(spec)))
+        buf_printf(why, "%s needs a data directory that is kept for as long as its service", key);
+    else if (!spec_has_volumes(spec) && !spec_pools_directory(spec))
+        buf_printf(why, "%s needs a volume, and it mounts none", key);
+    return !why->len;
+}
+
+/* Replicas with data directories of their own replicate among themselves, and one that returns with older data can
+ * make them lose acknowledged writes. */
+static bool vet_replicas(const struct catalog *c, const struct service_spec *spec, struct buf *why)
+{
+    const struct service *s = catalog_find(c, spec->name);
+    const struct volume *directory =
+        volumes_directory_of(&c->volumes, s ? service_spec(c, s) : spec);
+
+    if (spec->count <= 1 && spec->scale.max <= 1 && !spec->every_host)
+        return true;
+    if (spec_pools_directory(spec))
+        buf_str(why,
+                "copies and snapshots cover the data directory and the anonymous volumes of one "
+                "replica, and it has several: use a named volume, or `backup`");
+    else if (directory)
+        buf_printf(why,
+                   "its data directory is the volume " BYTES_FMT
+                   ", which serves one replica: remove `copies` and `snapshots` first, and scale "
+                   "once `kith volumes` does not list it",
+                   BYTES_ARG(directory->name));
+    return !why->len;
+}
+
+bool validate_volumes(const struct catalog *c, const struct apply *request,
+                      struct validate_error *err)
+{
+    uint32_t new_n = 0;
+
+    for (uint32_t k = 0; k < request->specs_n; k++) {
+        const struct service_spec *spec = &request->specs[k];
+
+        if (!vet_digests(spec, &err->text) || !vet_mounts(c, spec, &new_n, &err->text) ||
+            (spec->backup && !vet_backup(spec, &err->text)) ||
+            (spec->copies && !vet_copies(spec, &err->text)) || !vet_replicas(c, spec, &err->text)) {
+            err->service = spec->name;
+            return false;
+        }
+    }
+    return true;
+}

@@ -1,0 +1,338 @@
+#include "core/control/commands/watch.h"
+
+#include "core/control/commands/command_history.h"
+#include "core/control/commands/draft.h"
+#include "core/control/commands/moving.h"
+#include "core/control/common/context.h"
+#include "core/control/placement/coordinator.h"
+#include "core/control/placement/hold.h"
+#include "core/control/services/progress.h"
+#include "lib/base/mem.h"
+
+#include <string.h>
+
+#define TAKE_OVER_MS (INT64_C(24) * 3600 * 1000) /* older commands stay as they were left */
+
+void watch_deinit(struct watch *w)
+{
+    for (uint32_t k = 0; k < w->count; k++)
+        mem_free(w->items[k].services);
+}
+
+void watch_add(struct watch *w, const struct watched *command)
+{
+    if (w->count == WATCH_MAX) {
+        mem_free(w->items[0].services);
+        memmove(w->items, w->items + 1, (WATCH_MAX - 1) * sizeof(*w->items));
+        w->count--;
+    }
+    w->items[w->count] = *command;
+    w->items[w->count++].services =
+        mem_copy(command->services, command->services_n * sizeof(*command->services));
+}
+
+/* As the service is wanted, whichever command said so last. */
+static bool in_effect(const struct context *c, const struct ulid *id)
+{
+    const struct service *s = catalog_get(&c->catalog, id);
+
+    if (!s || !s->known)
+        return true;
+    if (s->row.desired == DESIRED_REMOVED)
+        return false;
+    struct progress p;
+
+    if (s->proven < service_wanted(&c->catalog, s)) /* as long as most of them start */
+        return false;
+    progress_look(&c->catalog, s, &p);
+    return progress_settled(&c->catalog, s, &p);
+}
+
+/* Until its services are healthy on the new host, a volume may still come back. */
+static bool has_volumes(const struct volumes *all, const struct ulid *node)
+{
+    for (uint32_t k = 0; k < all->count; k++) {
+        const struct volume *v = &all->items[k];
+
+        if (v->state != VOLUME_STATE_REMOVING &&
+            (ulid_equal(&v->home, node) || ulid_equal(&v->previous, node) ||
+             ulid_equal(&v->target, node)))
+            return true;
+    }
+    return false;
+}
+
+/* A run of a job does not move, and the command's row names only so many services. So all instances are checked. */
+static bool is_emptied(const struct context *c, const struct state *state, const struct watched *w)
+{
+    struct arena mem = {0};
+    struct command_row command;
+    const struct member *host = NULL;
+    struct service *s;
+    struct instance *i;
+
+    if (!command_read(state, &w->id, &command, &mem))
+        command.args_n = 0;
+    for (uint32_t k = 0; k < command.args_n; k++) {
+        if (bytes_equal_str(command.args[k].key, "node"))
+            host = members_find(c->catalog.members, command.args[k].value);
+    }
+    arena_deinit(&mem);
+    if (!host || !drains_has(&c->drains, &host->id))
+        return true;
+    if (has_volumes(&c->catalog.volumes, &host->id))
+        return false;
+    SERVICES_FOREACH(s, &c->catalog)
+    {
+        struct holding data =
+            s->job ? hold_of(&c->catalog, service_placements(s)) : (struct holding){.node = {{0}}};
+
+        if (ulid_equal(&data.node, &host->id) && service_active(&c->catalog, s) &&
+            service_spec(&c->catalog, s)->data == DATA_KIND_STATE)
+            return false;
+        INSTANCES_FOREACH (i, service_instances(s)) {
+            if (!service_every_host(s) && ulid_equal(instance_node(i), &host->id) &&
+                instance_runs(&c->catalog, i))
+                return false;
+        }
+    }
+    return true;
+}
+
+static bool is_done(const struct context *c, const struct state *state, const struct watched *w)
+{
+    struct service *s;
+
+    for (uint32_t k = 0; k < w->services_n; k++) {
+        if (!in_effect(c, &w->services[k]) ||
+            ((w->kind == COMMAND_KIND_MOVE || w->kind == COMMAND_KIND_DRAIN) &&
+             !moving_is_over(c, &w->services[k])))
+            return false;
+    }
+    if (w->kind == COMMAND_KIND_DRAIN)
+        return is_emptied(c, state, w);
+    if (w->kind != COMMAND_KIND_STOP_ALL)
+        return true;
+    SERVICES_FOREACH(s, &c->catalog)
+    {
+        if (service_running(&c->catalog, s))
+            return false;
+    }
+    return true;
+}
+
+/* The version that it applied is bad: the one before runs. */
+static bool went_back(const struct context *c, const struct watched *w)
+{
+    for (uint32_t k = 0; k < w->services_n; k++) {
+        const struct service *s = catalog_get(&c->catalog, &w->services[k]);
+
+        if (!s || !s->known || !ulid_equal(&s->row.command, &w->id))
+            continue;
+        struct ulid applied = service_applied(s);
+
+        if (!ulid_equal(&applied, &s->row.spec))
+            return true;
+    }
+    return false;
+}
+
+/* Somebody has given up on what it applied. That the service is as wanted now is no success of this command. */
+static bool was_taken_back(const struct context *c, const struct state *state,
+                           const struct watched *w)
+{
+    struct arena mem = {0};
+    /* A command lists all its services, so it is not decoded for each of them. */
+    struct ulid seen = w->id;
+    struct command_row own = {0}, last;
+    bool was = false, has_own = false;
+
+    for (uint32_t k = 0; w->kind == COMMAND_KIND_APPLY && k < w->services_n && !was; k++) {
+        const struct service *s = catalog_get(&c->catalog, &w->services[k]);
+
+        if (!s || !s->known) {
+            was = state_is_deleted(state, TABLE_ID_SERVICE, ulid_bytes(&w->services[k]));
+        } else if (!ulid_equal(&s->row.command, &w->id) && !ulid_equal(&s->row.command, &seen)) {
+            seen = s->row.command;
+            has_own = has_own || command_read(state, &w->id, &own, &mem);
+            was = has_own && command_read(state, &seen, &last, &mem) && last.at_ms > own.at_ms &&
+                  (last.kind == COMMAND_KIND_ROLLBACK || last.kind == COMMAND_KIND_UNDO ||
+                   last.kind == COMMAND_KIND_STOP || last.kind == COMMAND_KIND_RM);
+        }
+    }
+    arena_deinit(&mem);
+    return was;
+}
+
+static enum command_state outcome(const struct context *c, const struct state *state,
+                                  const struct watched *w, struct bytes *ret_why)
+{
+    if (went_back(c, w)) {
+        *ret_why =
+            bytes_str("the new version did not become healthy: the previous version is running");
+        return COMMAND_STATE_FAILED;
+    }
+    *ret_why = bytes_str("in effect, as seen from this host");
+    if (!is_done(c, state, w))
+        return COMMAND_STATE_RUNNING;
+    if (!was_taken_back(c, state, w))
+        return COMMAND_STATE_DONE;
+    *ret_why = bytes_str("another command reverted it before it took effect");
+    return COMMAND_STATE_FAILED;
+}
+
+static struct watched watched_of(const struct ulid *id, const struct command_row *command)
+{
+    return (struct watched){.id = *id,
+                            .kind = command->kind,
+                            .services = (struct ulid *)(uintptr_t)command->services,
+                            .services_n = command->services_n,
+                            .next_number = 2};
+}
+
+enum command_state watch_outcome(const struct context *c, const struct state *state,
+                                 const struct ulid *id, struct bytes *ret_why)
+{
+    enum command_state ret = COMMAND_STATE_RUNNING;
+    struct arena mem = {0};
+    struct command_row command;
+
+    if (command_read(state, id, &command, &mem)) {
+        struct watched w = watched_of(id, &command);
+
+        ret = outcome(c, state, &w, ret_why);
+    }
+    arena_deinit(&mem);
+    return ret;
+}
+
+/* Between two crashes an instance reports only that it is starting, or nothing. */
+static struct bytes problem_of(const struct instance_row *says, struct arena *mem)
+{
+    bool is_up = says->state == INSTANCE_STATE_RUNNING;
+
+    if (says->ends && !says->fails &&
+        (says->state == INSTANCE_STATE_STARTING || (is_up && says->young)))
+        return bytes_str(arena_printf(mem,
+                                      "it has exited %u time%s, and `kith logs` shows its output",
+                                      (unsigned)says->ends, says->ends == 1 ? "" : "s"));
+    return is_up ? (struct bytes){0} : says->reason;
+}
+
+static struct bytes obstacle_of(const struct service *s, bool *ret_hopeless, struct arena *mem)
+{
+    const struct instance *i;
+    struct bytes reason = {0};
+    bool possible = false;
+
+    INSTANCES_FOREACH (i, service_instances(s)) {
+        if (i->state == INSTANCE_STATE_STOPPED)
+            continue;
+        const struct instance_row *says = instance_says(i, mem);
+        bool current = ulid_equal(&says->spec, &s->row.spec);
+
+        possible = possible || !current || !says->impossible;
+        if (current && (!reason.len || says->impossible))
+            reason = problem_of(says, mem);
+    }
+    *ret_hopeless = reason.len && !possible;
+    return reason.len ? bytes_str(arena_printf(mem, BYTES_FMT ": " BYTES_FMT,
+                                               BYTES_ARG(s->row.name), BYTES_ARG(reason)))
+                      : reason;
+}
+
+struct bytes watch_obstacle(const struct context *c, const struct state *state,
+                            const struct ulid *id, bool *ret_hopeless, struct arena *mem)
+{
+    struct command_row command;
+    struct bytes ret = {0};
+
+    *ret_hopeless = false;
+    if (!command_read(state, id, &command, mem))
+        return ret;
+    for (uint32_t k = 0; k < command.services_n && !*ret_hopeless; k++) {
+        const struct service *s = catalog_get(&c->catalog, &command.services[k]);
+        bool runs = s && s->known && !s->job && service_active(&c->catalog, s);
+        struct bytes one = runs ? obstacle_of(s, ret_hopeless, mem) : (struct bytes){0};
+
+        ret = *ret_hopeless || !ret.len ? one : ret;
+    }
+    return ret;
+}
+
+void watch_settle(struct watch *watch, struct context *c, struct turn *t)
+{
+    uint32_t kept = 0;
+
+    for (uint32_t k = 0; k < watch->count; k++) {
+        struct watched *w = &watch->items[k];
+        struct bytes why;
+        enum command_state state = outcome(c, t->state, w, &why);
+
+        if (state == COMMAND_STATE_RUNNING) {
+            watch->items[kept++] = *w;
+            continue;
+        }
+        draft_event(c, t, &w->id, w->next_number, state, why);
+        mem_free(w->services);
+    }
+    watch->count = kept;
+}
+
+static void take_over(struct watch *watch, const struct context *c, const struct turn *t,
+                      const struct ulid *id)
+{
+    struct arena mem = {0};
+    struct command_row command;
+    struct command_info info;
+
+    for (uint32_t k = 0; k < watch->count; k++) {
+        if (ulid_equal(&watch->items[k].id, id))
+            return;
+    }
+    /* Batches and their steps have their executor. */
+    if (command_read(t->state, id, &command, &mem) && command.kind != COMMAND_KIND_BATCH &&
+        command.at_ms + TAKE_OVER_MS > t->wall_us / KITH_MS &&
+        !state_get(t->state, TABLE_ID_BATCH, ulid_bytes(&command.cause)) &&
+        command_look(c, t->state, id, &info, &mem) && info.state == COMMAND_STATE_ACCEPTED) {
+        struct watched w = watched_of(id, &command);
+
+        watch_add(watch, &w);
+    }
+    arena_deinit(&mem);
+}
+
+void watch_take_over(struct watch *watch, const struct context *c, const struct turn *t,
+                     const struct ulid *node)
+{
+    bool own = ulid_equal(node, &c->self);
+    struct bytes all = ulid_bytes(node);
+    const struct row *row = state_first(t->state, TABLE_ID_COMMAND_EVENT, all);
+
+    while (row) {
+        const struct row *next = state_next(t->state, row, all);
+        struct ulid id;
+
+        /* The last that it said of a command is its second word: that it was accepted, or not. */
+        memcpy(id.b, row->key.data + sizeof(id.b), sizeof(id.b));
+        if (row->key.data[row->key.len - 1] == 1 &&
+            (!next || memcmp(next->key.data + sizeof(id.b), id.b, sizeof(id.b)) != 0) &&
+            (own || place_coordinates(&c->catalog, &id)))
+            take_over(watch, c, t, &id);
+        row = next;
+    }
+}
+
+void watch_event(struct watch *watch, struct context *c, const struct turn *t,
+                 const struct row *row)
+{
+    struct ulid id;
+
+    if (row->flags & ROW_TOMBSTONE || node_lives(&c->catalog, &row->origin))
+        return;
+    memcpy(id.b, row->key.data + sizeof(id.b), sizeof(id.b));
+    if (!place_coordinates(&c->catalog, &id))
+        return;
+    take_over(watch, c, t, &id);
+    c->dirty = true;
+}

@@ -1,0 +1,79 @@
+#ifndef KITH_CONTROL_CONFIRM_H
+#define KITH_CONTROL_CONFIRM_H
+/*
+ * Commands that are acknowledged once other hosts have them too: `--ack N|majority|all` and `--wait converged`.
+ *
+ * The host that accepted the command writes it as usual. Once it is on its own disk, it sends the rows to the other
+ * hosts, which merge them and respond when they are on their disks (for converged: when they hold them). The response
+ * to the client waits for enough confirmations. Rows that lost to newer ones count as confirmed, since they are
+ * obsolete.
+ *
+ *     here        on this peer's disk
+ *     N           on N peers' disks, this one among them
+ *     majority    on those of more than half of all members that are known, including the dead, and of more than half
+ *                 of the voters. So only one side of a partition can confirm it
+ *     all         on those of all members that live
+ *     converged   held by all members that live
+ *
+ * If too few confirm in time, the client receives the list of missing hosts. The command stays in effect here, and
+ * reaches the others as all rows do. The timeout is the client's (envelope.deadline_ms), less the time that the
+ * response needs.
+ *
+ * Bounds: CONFIRMS_MAX commands wait at a time; one that writes more than CONFIRM_PARTS frames of rows cannot be
+ * confirmed; at most CONFIRM_WINDOW members are asked at a time, and again after CONFIRM_RETRY.
+ */
+#include "core/state/turn.h"
+#include "core/wire/gen/client.h"
+
+#define CONFIRMS_MAX   64u
+#define CONFIRM_PARTS  64u
+#define CONFIRM_WINDOW 64u
+#define CONFIRM_RETRY  (500 * KITH_MS)
+#define CONFIRM_TIME   (4 * KITH_SEC) /* when the client names none */
+
+struct context;
+struct confirmation;
+
+struct confirms { /* a zeroed one is valid and empty */
+    struct confirmation *items[CONFIRMS_MAX];
+    uint32_t count;
+    uint64_t last;
+};
+
+void confirms_deinit(struct confirms *c);
+
+/* What a command wrote, gathered while it is carried out. A zeroed one is valid and empty. */
+struct confirm_rows {
+    struct arena mem;
+    struct bytes *records;
+    uint32_t records_n, cap;
+};
+
+void confirm_rows_deinit(struct confirm_rows *r);
+/* The row as it is held now, a tombstone too. Rows that are not there are left out. */
+void confirm_row(struct confirm_rows *r, const struct turn *t, enum table_id table,
+                 struct bytes key);
+
+/* All rows whose keys begin so, tombstones too. Not for tables whose rows are signed. */
+void confirm_prefix(struct confirm_rows *r, const struct turn *t, enum table_id table,
+                    struct bytes prefix);
+/* Every row that was written here and has not been sent or gathered yet: all effects of the present command. */
+void confirm_unpushed(struct confirm_rows *r, const struct turn *t);
+
+/* Answers the request with this, as soon as `ack` is true of the rows; or with `failed`. */
+void confirm_answer(struct context *c, struct turn *t, const struct incoming *in,
+                    const struct ack *ack, const struct confirm_rows *rows, enum wire_kind kind,
+                    struct bytes payload);
+
+/* Sends them straight to the members, CONFIRM_WINDOW at most, and waits for nobody: for what has to be known although
+ * this peer ends in a moment. */
+void confirm_tell(struct context *c, struct turn *t, const struct confirm_rows *rows);
+
+/* Messages between peers: `confirm_ask` and `confirmed`. */
+void confirm_receive(struct turn *t, const struct incoming *in);
+void confirm_received(struct context *c, struct turn *t, const struct incoming *in);
+
+/* Asks those who have not answered, gives up what is late. Returns when to come again. */
+kith_time confirm_settle(struct context *c, struct turn *t);
+
+#endif

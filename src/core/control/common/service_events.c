@@ -1,0 +1,166 @@
+#include "core/control/common/service_events.h"
+
+#include "core/control/catalog/service_status.h"
+#include "core/state/journal.h"
+
+#include <string.h>
+
+static struct bytes service_name_of(const struct context *c, const struct ulid *id)
+{
+    const struct service *s = catalog_get(&c->catalog, id);
+
+    return s && s->known ? s->row.name : bytes_str("?");
+}
+
+static bool is_snapshot(const struct turn *t)
+{
+    return t->changed > SERVICE_EVENTS_BURST;
+}
+
+/* instance-running and so on; the names are the wire's own. */
+static void service_events_instance(struct context *c, struct turn *t, const struct instance *now)
+{
+    struct buf what = {0};
+    struct arena mem = {0};
+
+    if (now->service->job && !now->done) /* one event for each run is enough */
+        return;
+    buf_printf(&what, "instance-%s", instance_state_name((enum instance_state)now->state));
+    journal_add(t->journal, t->wall_us / KITH_MS, buf_cstr(&what),
+                service_name_of(c, &now->service->id), "%s on " BYTES_FMT ": " BYTES_FMT,
+                ulid_text(instance_id(now)).s,
+                BYTES_ARG(node_name(&c->catalog, instance_node(now))),
+                BYTES_ARG(instance_says(now, &mem)->reason));
+    arena_deinit(&mem);
+    buf_deinit(&what);
+}
+
+static void service_events_placement(struct context *c, struct turn *t, const struct row *row)
+{
+    struct placement *p = row->flags & ROW_TOMBSTONE ? NULL : placement_new(row);
+    struct ulid service;
+    struct slot slot;
+    struct buf text = {0};
+
+    if (!p)
+        return;
+    (void)placement_key(row->key, &service, &slot);
+    const struct service *s = catalog_get(&c->catalog, &service);
+    const struct placement *held = s ? catalog_placement(s, &slot) : NULL;
+
+    if ((s && s->job) || (held && held->hash == p->hash)) { /* written here, and told already */
+        placement_free(p);
+        return;
+    }
+    slot_print(&text, &slot);
+    if (ulid_is_zero(&p->row.node))
+        journal_add(t->journal, t->wall_us / KITH_MS, "withdrawn", service_name_of(c, &service),
+                    "slot %s, epoch %llu", buf_cstr(&text), (unsigned long long)p->epoch);
+    else
+        journal_add(t->journal, t->wall_us / KITH_MS, "placed", service_name_of(c, &service),
+                    "slot %s on " BYTES_FMT ", epoch %llu: " BYTES_FMT, buf_cstr(&text),
+                    BYTES_ARG(node_name(&c->catalog, &p->row.node)), (unsigned long long)p->epoch,
+                    BYTES_ARG(p->row.reasons_n ? p->row.reasons[0] : bytes_str("")));
+    buf_deinit(&text);
+    placement_free(p);
+}
+
+static bool applied_other(const struct service *was, const struct ulid *spec)
+{
+    struct ulid applied = service_applied(was);
+
+    return !ulid_equal(&applied, spec);
+}
+
+/* The catalog takes in all there is of a service when any of its rows changes: so does this. */
+static void service_events_service(struct context *c, struct turn *t, struct bytes key)
+{
+    struct service_row now;
+    struct ulid id;
+    struct arena mem = {0};
+    struct wire_error err;
+
+    if (key.len < sizeof(id.b))
+        return;
+    const struct row *row = state_get(t->state, TABLE_ID_SERVICE, bytes_of(key.data, sizeof(id.b)));
+
+    if (!row || service_row_decode(&now, row->value, &mem, &err))
+        return;
+    memcpy(id.b, row->key.data, sizeof(id.b));
+    const struct service *was = catalog_get(&c->catalog, &id);
+
+    if (!was || !was->known) {
+        if (!is_snapshot(t))
+            journal_add(t->journal, t->wall_us / KITH_MS, "service-created", now.name, "%s",
+                        ulid_text(&id).s);
+    } else if (was->row.desired != now.desired)
+        journal_add(t->journal, t->wall_us / KITH_MS, "service-desired", now.name, "should be %s",
+                    desired_name(now.desired));
+    else if (applied_other(was, &now.spec))
+        journal_add(t->journal, t->wall_us / KITH_MS, "service-changed", now.name,
+                    "new specification");
+    else if (was->row.restart_stamp != now.restart_stamp)
+        journal_add(t->journal, t->wall_us / KITH_MS, "service-restart", now.name,
+                    "one instance at a time");
+    arena_deinit(&mem);
+}
+
+/* Its host tells why it does not get healthy. */
+static bool is_failing(const struct instance *i)
+{
+    struct arena mem = {0};
+    bool is = i->state == INSTANCE_STATE_STARTING && instance_says(i, &mem)->fails;
+
+    arena_deinit(&mem);
+    return is;
+}
+
+void service_events_taken(struct context *c, struct turn *t)
+{
+    const struct instance *i = c->catalog.taken;
+
+    if (!i || ((int)i->state == c->catalog.taken_before && !is_failing(i)) ||
+        (c->catalog.taken_before == CATALOG_UNKNOWN && is_snapshot(t)))
+        return;
+    service_events_instance(c, t, i);
+}
+
+/* The version that is to run until now is bad. */
+static void service_events_version(struct context *c, struct turn *t, const struct row *row)
+{
+    struct version_row says;
+    struct arena mem = {0};
+    struct wire_error err;
+    struct ulid id[2];
+
+    if (row->flags & ROW_TOMBSTONE || row->key.len != sizeof(id) || is_snapshot(t))
+        return;
+    memcpy(id, row->key.data, sizeof(id));
+    const struct service *s = catalog_get(&c->catalog, &id[0]);
+
+    if (s && s->known && ulid_equal(&s->row.spec, &id[1]) &&
+        !version_row_decode(&says, row->value, &mem, &err) && says.bad)
+        journal_add(t->journal, t->wall_us / KITH_MS, "service-back", s->row.name,
+                    "to the previous version: the new one did not become healthy, " BYTES_FMT,
+                    BYTES_ARG(says.why));
+    arena_deinit(&mem);
+}
+
+void service_events_row(struct context *c, struct turn *t, const struct row *row)
+{
+    switch (row->table) {
+    case TABLE_ID_PLACEMENT:
+        service_events_placement(c, t, row);
+        return;
+    case TABLE_ID_SERVICE:
+    case TABLE_ID_SPEC:
+    case TABLE_ID_COUNT:
+        service_events_service(c, t, row->key);
+        return;
+    case TABLE_ID_VERSION:
+        service_events_version(c, t, row);
+        return;
+    default:
+        return;
+    }
+}

@@ -1,0 +1,75 @@
+#include "core/control/common/zones.h"
+
+#include "lib/base/mem.h"
+
+static void drop(struct zone *zone)
+{
+    tz_free(zone->tz);
+    mem_free((void *)(uintptr_t)zone->name.data);
+}
+
+void zones_deinit(struct zones *z)
+{
+    for (uint32_t k = 0; k < z->count; k++)
+        drop(&z->items[k]);
+    mem_free(z->items);
+}
+
+static struct zone *find(const struct zones *z, struct bytes name)
+{
+    for (uint32_t k = 0; k < z->count; k++) {
+        if (bytes_equal(z->items[k].name, name))
+            return &z->items[k];
+    }
+    return NULL;
+}
+
+static struct zone *add(struct zones *z, struct bytes name)
+{
+    if (z->count == ZONES_MAX) { /* the first has been here for longest */
+        drop(&z->items[0]);
+        z->items[0] = z->items[--z->count];
+    }
+    z->items = mem_grow(z->items, z->count + 1, sizeof(*z->items));
+    z->items[z->count] = (struct zone){.name = bytes_of(mem_copy(name.data, name.len), name.len)};
+    return &z->items[z->count++];
+}
+
+enum zones_answer zones_get(struct zones *z, struct turn *t, struct bytes name,
+                            const struct tz **ret)
+{
+    struct zone *zone = name.len ? find(z, name) : NULL;
+
+    *ret = NULL;
+    if (!name.len)
+        return ZONES_KNOWN;
+    if (!zone || t->now_us >= zone->asked_us + ZONES_AGAIN) {
+        zone = zone ? zone : add(z, name);
+        zone->asked_us = t->now_us;
+        effects_add(t->out, &(struct effect){.kind = EFFECT_READ_ZONE, .read_zone = name});
+    }
+    *ret = zone->tz;
+    if (zone->tz)
+        return ZONES_KNOWN;
+    return zone->known ? ZONES_NONE : ZONES_ASKED;
+}
+
+void zones_read(struct zones *z, struct turn *t, const struct event_zone_read *e)
+{
+    struct zone *zone = find(z, e->name);
+    struct tz *tz = zone && e->data.len ? tz_new(e->data) : NULL;
+
+    if (!zone)
+        return;
+    if (!tz && !zone->known)
+        effect_log(
+            t->out, LOG_WARN_,
+            "this host has no time zone " BYTES_FMT
+            ": jobs that use it wait until another host schedules them (is tzdata installed?)",
+            BYTES_ARG(e->name));
+    if (tz) { /* else what was known is better than nothing */
+        tz_free(zone->tz);
+        zone->tz = tz;
+    }
+    zone->known = true;
+}

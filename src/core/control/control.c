@@ -1,0 +1,540 @@
+#include "core/control/control.h"
+#include "core/control/endpoints/orphaned_registrations.h"
+#include "core/control/host/draining.h"
+
+#include "core/control/access/access_requests.h"
+#include "core/control/access/lost_tokens.h"
+#include "core/control/audit/audit.h"
+#include "core/control/commands/stay.h"
+#include "core/control/control_internal.h"
+#include "core/control/endpoints/mesh_canaries.h"
+#include "core/control/endpoints/queries.h"
+#include "core/control/endpoints/registrar.h"
+#include "core/control/endpoints/remotes.h"
+#include "core/control/federation/bridges.h"
+#include "core/control/flags/flag_rollouts.h"
+#include "core/control/host/adopt.h"
+#include "core/control/host/app_token.h"
+#include "core/control/host/checking.h"
+#include "core/control/host/disk_limit.h"
+#include "core/control/host/host.h"
+#include "core/control/host/lifecycle.h"
+#include "core/control/host/mesh_use.h"
+#include "core/control/host/preflight.h"
+#include "core/control/host/rebind.h"
+#include "core/control/placement/rank.h"
+#include "core/control/placement/version_check.h"
+#include "core/control/requests/audit_requests.h"
+#include "core/control/requests/backup_requests.h"
+#include "core/control/requests/metrics_report.h"
+#include "core/control/requests/request.h"
+#include "core/control/storage/volume_home.h"
+#include "core/state/table_schema.h"
+#include "lib/base/mem.h"
+
+struct control *control_new(const struct members *members)
+{
+    struct control *c = mem_alloc(sizeof(*c));
+
+    catalog_init(&c->context.catalog, members, &c->place.lost, &c->endpoints.lookups.changes);
+    c->context.mesh = mesh_addresses_new();
+    c->context.network = &c->network;
+    c->context.audit = audit_new(members);
+    c->context.deadline_us = c->context.keys_us = KITH_NEVER;
+    return c;
+}
+
+void control_free(struct control *c)
+{
+    if (!c)
+        return;
+    authorizer_deinit(&c->door);
+    audit_free(c->context.audit);
+    locals_deinit(&c->locals);
+    place_deinit(&c->place);
+    arrivals_deinit(&c->arrivals);
+    storage_deinit(&c->storage);
+    watch_deinit(&c->watch);
+    registrations_deinit(&c->endpoints.registrations);
+    check_ttl_deinit(&c->endpoints.roll);
+    checkrun_deinit(&c->endpoints.run);
+    maintenance_deinit(&c->endpoints.maintenance);
+    forwardings_deinit(&c->store.handovers);
+    check_asks_deinit(&c->check_asks);
+    why_output_deinit(&c->why_waits);
+    log_lists_deinit(&c->log_lists);
+    control_keys_deinit(&c->store.keys);
+    keyfeed_deinit(&c->store.keyfeed);
+    proposer_deinit(&c->store.keeper);
+    acceptor_deinit(&c->store.holder);
+    sessions_deinit(&c->store.sessions);
+    renewals_deinit(&c->store.renewals);
+    backups_deinit(&c->backups);
+    alerts_deinit(&c->alerts);
+    bridges_deinit(&c->bridges);
+    scaling_deinit(&c->scaling);
+    flag_reports_deinit(&c->flag_reports);
+    healing_deinit(&c->healing);
+    failover_deinit(&c->endpoints.failover);
+    relayed_deinit(&c->endpoints.relayed);
+    app_metrics_deinit(&c->figures.apps);
+    mesh_told_deinit(&c->mesh);
+    mesh_trust_deinit(&c->mesh_trust);
+    https_deinit(&c->https);
+    exporting_deinit(&c->exporting);
+    network_deinit(&c->network);
+    lookups_deinit(&c->endpoints.lookups);
+    context_deinit(&c->context);
+    mem_free(c);
+}
+
+/* What a host created that is believed dead reaches this peer: a cut is healing, and whatever else that
+ * side has decided is still to come. */
+static void look_for_a_heal(struct control *c, const struct turn *t, const struct row *row)
+{
+    if (row->table == TABLE_ID_SERVICE && !ulid_is_zero(&row->origin) &&
+        !node_lives(&c->context.catalog, &row->origin))
+        vacancy_joined(&c->place, t);
+}
+
+/* A row as the state holds it now, whoever wrote it. */
+static void take(struct control *c, struct turn *t, const struct row *row)
+{
+    if (row->table == TABLE_ID_CLUSTER) {
+        stay_row(c, t, row);
+        queries_row(&c->endpoints.lookups.changes, row);
+    } else {
+        look_for_a_heal(c, t, row);
+    }
+    if (row->table == TABLE_ID_VOTERS)
+        acceptor_row(&c->store, t);
+    context_row(&c->context, t, row);
+    if (row->table == TABLE_ID_INSTANCE)
+        adopt_disown(&c->locals, &c->context, t, row);
+}
+
+static void load_rows(struct control *c, struct turn *t)
+{
+    /* Specifications and counts are found by the row of their service. */
+    static const enum table_id tables[] = {TABLE_ID_NAME,     TABLE_ID_SERVICE, TABLE_ID_PLACEMENT,
+                                           TABLE_ID_INSTANCE, TABLE_ID_LEASE,   TABLE_ID_VOTERS};
+
+    for (size_t k = 0; k < sizeof(tables) / sizeof(tables[0]); k++) {
+        struct row row = {0};
+
+        while (state_walk(t->state, tables[k], &row))
+            catalog_row(&c->context.catalog, t->state, &row, t->now_us);
+    }
+    struct row row = {0};
+
+    while (state_walk(t->state, TABLE_ID_REGISTRATION, &row))
+        registrations_row(&c->endpoints, &c->context, t, &row);
+    row = (struct row){0};
+    while (state_walk(t->state, TABLE_ID_CLUSTER, &row))
+        stay_row(c, t, &row);
+    row = (struct row){0};
+    while (state_walk(t->state, TABLE_ID_MAINTENANCE, &row))
+        maintenance_row(&c->endpoints, &c->context, &row);
+    row = (struct row){0};
+    while (state_walk(t->state, TABLE_ID_ALERT, &row))
+        rests_row(&c->context.resting, t->state, row.key);
+}
+
+static void look_at_mesh(struct control *c, struct turn *t)
+{
+    ingress_look(&c->ingress, &c->endpoints, &c->context, t, c->mesh.status.ingress);
+    https_listen(&c->https, &c->context, t, c->endpoints.lookups.ingress);
+    mesh_use_look(&c->endpoints, &c->context, &c->locals, t->now_us);
+    mesh_trust_look(&c->mesh_trust, &c->context, t, c->endpoints.lookups.mesh_used,
+                    mesh_told_works(&c->mesh));
+}
+
+void control_remember(struct control *c, const struct ulid *self)
+{
+    const struct member *m = members_get(c->context.catalog.members, self);
+
+    c->ingress.upgraded = m && m->row && m->row->feature < FEATURE_INGRESS;
+}
+
+void control_start(struct control *c, struct turn *t, const struct event_start *start)
+{
+    struct context *x = &c->context;
+    x->self = start->node;
+    x->catalog.self = start->node;
+    x->catalog.voters.first_start = t->first_start;
+    hostaddr_start(&x->host, start);
+    x->cluster_name = bytes_of(mem_copy(start->cluster_name.data, start->cluster_name.len),
+                               start->cluster_name.len);
+    x->capacity = start->capacity;
+    x->claims = tally_most(&start->capacity, &start->claims);
+    x->started_us = t->now_us;
+    x->started_ms = t->wall_us / KITH_MS;
+    place_start(&c->place, x->catalog.members, t);
+    ports_init(&c->locals.ports, start->port_low, start->port_high);
+    c->endpoints.lookups.changes.on = start->lookups;
+    c->store.keyfeed.on = start->keys;
+    c->figures.kept = start->history;
+    c->endpoints.run.scripts = start->check_scripts;
+    c->endpoints.run.other_hosts = start->check_other_hosts;
+    mesh_addresses_start(x->mesh, start);
+    mesh_trust_start(&c->mesh_trust, start);
+    sealing_start(&c->sealing, x, t, start);
+    bridges_start(&c->bridges, start);
+    authorizer_start(c, t);
+    audit_start(x->audit, t, start);
+    app_token_start(x, start);
+    context_place(x, t);
+    load_rows(c, t);
+    ingress_start(&c->ingress, x, start->ingress);
+    network_start(&c->network, x, t, start);
+    exporting_start(&c->exporting, x, t, start->version);
+    storage_load(x, t);
+    registrar_move(&c->endpoints, x, t);
+    lookups_begin(&c->endpoints, x, t, t->now_us);
+    c->store.voting.away_us = start->vote_away_us;
+    acceptor_start(&c->store, t, start);
+    sessions_start(&c->store, x, t);
+    control_keys_start(&c->store, t);
+    adopt(&c->locals, x, t, start);
+    backup_runs_start(&c->storage.backups, &c->locals, x, t);
+    watch_take_over(&c->watch, x, t, &x->self);
+    look_at_mesh(
+        c, t); /* before lookups are told: what HAProxy goes on with is to be steered at once */
+    x->dirty = true;
+}
+
+bool control_receive(struct control *c, struct turn *t, const struct incoming *in)
+{
+    return request_receive(c, t, in) || access_receive(&c->context, t, in);
+}
+
+void control_confirm(struct control *c, struct turn *t, const struct incoming *in,
+                     const struct ack *ack, enum wire_kind kind, struct bytes payload)
+{
+    struct confirm_rows rows = {0};
+
+    if (ack->kind != ACK_KIND_HERE)
+        confirm_unpushed(&rows, t);
+    confirm_answer(&c->context, t, in, ack, &rows, kind, payload);
+    confirm_rows_deinit(&rows);
+}
+
+static void tell_member(struct control *c, struct turn *t, const struct ulid *id)
+{
+    catalog_member(&c->context.catalog, t->state, id, t->now_us);
+    registrations_member(&c->endpoints, &c->context, id);
+    control_keys_member(&c->store, t, id);
+    forwarding_member(&c->store, &c->context, t, id);
+    lookup_changes_member(&c->endpoints.lookups.changes, id);
+    balance_member(&c->balance);
+    network_touch(&c->network, &c->context);
+    c->context.dirty = true;
+}
+
+/* Its host was lost, and this is another daemon than the one that was: what that one had may be gone. Not so when it
+ * only restarted, and its host answered all the while. */
+static bool is_anew(const struct context *c, const struct member *m, const struct member *before)
+{
+    return !ulid_equal(&m->id, &c->self) && before->state == MEMBER_STATE_DEAD && before->row &&
+           m->row && before->row->started_ms != m->row->started_ms &&
+           (!before->restarting || lost_is_silent(c->catalog.lost, &m->id));
+}
+
+static void take_member(struct control *c, struct turn *t, const struct row *row,
+                        const struct member *before)
+{
+    struct ulid id;
+
+    if (row->key.len != sizeof(id.b))
+        return;
+    for (size_t k = 0; k < sizeof(id.b); k++)
+        id.b[k] = row->key.data[k];
+    const struct member *m = members_get(c->context.catalog.members, &id);
+
+    if (m && m->state == MEMBER_STATE_ALIVE && before->state != MEMBER_STATE_ALIVE)
+        vacancy_joined(&c->place, t);
+    if (m && m->state == MEMBER_STATE_ALIVE && is_anew(&c->context, m, before)) {
+        catalog_doubt(&c->context.catalog, t->state, &id, /* on= */ true);
+        lost_returned(&c->place.lost, &id, t->now_us);
+    }
+    if (m && m->state != MEMBER_STATE_ALIVE && before->state == MEMBER_STATE_ALIVE)
+        watch_take_over(&c->watch, &c->context, t, &id);
+    lost_member(&c->place.lost, c->context.catalog.members, &id, t->now_us);
+    c->endpoints.bereft_us = t->now_us;
+    tell_member(c, t, &id);
+}
+
+/* What is on hosts without their daemons is used as long as it answers. */
+kith_time control_watch_lost(struct control *c, struct turn *t)
+{
+    kith_time at_us = KITH_NEVER;
+    struct ulid id;
+
+    while (lost_watch(&c->place.lost, t, c->context.catalog.members, &at_us, &id))
+        tell_member(c, t, &id);
+    while (lost_settled(&c->place.lost, t->now_us, &at_us, &id)) {
+        catalog_doubt(&c->context.catalog, t->state, &id, /* on= */ false);
+        tell_member(c, t, &id);
+    }
+    bereft_settle(&c->endpoints, &c->context, &c->place.lost, t, &at_us);
+    return at_us;
+}
+
+static void take_alert(struct control *c, struct turn *t, const struct row *row)
+{
+    alerts_row(&c->alerts, t, row);
+    healing_row(c, t, row);
+}
+
+void control_changed(struct control *c, struct turn *t, const struct row *row,
+                     const struct member *before)
+{
+    if (mesh_trust_row(&c->mesh_trust, row))
+        c->context.mesh_asked = c->context.dirty = true;
+    sealing_row(&c->sealing, &c->context, t, row);
+    storage_row(&c->storage, &c->context, t, row);
+    if (row->table == TABLE_ID_SERVICE || row->table == TABLE_ID_SPEC)
+        c->endpoints.failover.read = false;
+    if (bridges_row(&c->bridges, row, t->now_us))
+        c->context.deadline_us = t->now_us;
+    if (before)
+        take_member(c, t, row, before);
+    else if (rolebook_has_table(row->table))
+        authorizer_row(c, t, row);
+    else if (row->table == TABLE_ID_BUS_HOLDER)
+        bus_holders_row(&c->door.bus, &c->context, t, row);
+    else if (row->table == TABLE_ID_AUDIT || row->table == TABLE_ID_AUDIT_HEAD)
+        audit_row(c->context.audit, t, row);
+    else if (row->table == TABLE_ID_REGISTRATION)
+        registrations_row(&c->endpoints, &c->context, t,
+                          row); /* nothing is placed or started because of it */
+    else if (row->table == TABLE_ID_MAINTENANCE)
+        maintenance_row(&c->endpoints, &c->context, row);
+    else if (row->table == TABLE_ID_KEY || row->table == TABLE_ID_LOCK)
+        control_keys_row(&c->store, &c->context, t, row);
+    else if (row->table == TABLE_ID_SESSION)
+        sessions_row(&c->store, &c->context, t, row);
+    else if (row->table == TABLE_ID_REMOTE || row->table == TABLE_ID_BRIDGE)
+        remotes_row(&c->endpoints.lookups.changes, row);
+    else if (row->table == TABLE_ID_TRIAL)
+        mesh_canaries_row(&c->endpoints.lookups.changes, &c->context, t, row);
+    else if (row->table == TABLE_ID_FLAG)
+        flag_rollouts_row(&c->flag_reports, &c->endpoints.lookups.changes, &c->context, t, row);
+    else if (row->table == TABLE_ID_COMMAND_EVENT)
+        watch_event(&c->watch, &c->context, t, row);
+    else if (row->table == TABLE_ID_BATCH || row->table == TABLE_ID_DECISION)
+        executor_row(c, t, row);
+    else if (row->table == TABLE_ID_ALERT)
+        take_alert(c, t, row);
+    else if (table_feeds(row->table, FEEDS_CATALOG))
+        take(c, t, row);
+    network_row_changed(&c->network, &c->context, row);
+    https_row(&c->https, &c->context, t, row);
+    exporting_row(&c->exporting, row);
+}
+
+void control_claimed(struct control *c, struct turn *t, const struct event_claimed *e)
+{
+    struct local *i = local_find(&c->locals, &e->instance);
+
+    /* It starts now: HAProxy is to be there as soon as it is. */
+    mesh_use_look(&c->endpoints, &c->context, &c->locals, t->now_us);
+    if (i && !rebind_claimed(&c->context, t, i, e))
+        lifecycle_claimed(&c->locals, &c->context, t, i, e);
+    c->context.dirty = true;
+}
+
+void control_started(struct control *c, struct turn *t, const struct event_started *e)
+{
+    struct local *i = local_find(&c->locals, &e->instance);
+
+    if (i)
+        lifecycle_started(&c->locals, &c->context, t, i, e);
+    c->context.dirty = true;
+}
+
+void control_exited(struct control *c, struct turn *t, const struct event_exited *e)
+{
+    struct local *i = local_find(&c->locals, &e->instance);
+
+    if (i && i->phase != PHASE_IDLE && i->phase != PHASE_CLAIMING)
+        lifecycle_exited(&c->locals, &c->context, t, i, e);
+    else
+        lifecycle_clean(t, &e->instance); /* nobody's, see adopt.h */
+    c->context.dirty = true;
+}
+
+void control_checked(struct control *c, struct turn *t, const struct event_checked *e)
+{
+    struct local *i = local_find(&c->locals, &e->instance);
+
+    struct context *x = &c->context;
+    struct ulid news;
+
+    if (bridges_checked(&c->bridges, e) ||
+        reaching_checked(&c->healing.reaching, &c->locals, x, t, e)) {
+        x->dirty = true;
+        return;
+    }
+    if (lost_checked(&c->place.lost, e, &news)) {
+        x->dirty = true;
+        if (!ulid_is_zero(&news)) {
+            c->place.at_us = t->now_us;
+            registrations_member(&c->endpoints, &c->context, &news);
+            network_touch(&c->network, x);
+        }
+        return;
+    }
+    struct event_checked redacted = *e;
+
+    if (i) {
+        redacted.text = checking_redact(i, e, &t->out->mem);
+        listening_result(&c->locals, x, t, i, e);
+    }
+    if (!i) {
+        x->dirty = true;
+        if (checkrun_checked(&c->endpoints, x, t, e))
+            return;
+    } else if (draining_counted(x, t, i, e) || checking_result(x, t, i, &redacted)) {
+        x->dirty = true;
+    } else { /* as most are: what would be decided is what was */
+        i->at_us = kith_time_min(i->at_us, lifecycle_deadline(i));
+        c->locals.at_us = kith_time_min(c->locals.at_us, i->at_us);
+        x->deadline_us = kith_time_min(x->deadline_us, c->locals.at_us);
+    }
+    if (c->check_asks.count > 0)
+        x->dirty = true;
+    check_now_checked(&c->locals, &c->check_asks, t, &redacted);
+}
+
+void control_sized(struct control *c, struct turn *t, const struct event_sized *e)
+{
+    struct local *i = local_find(&c->locals, &e->instance);
+
+    if (i)
+        disk_limit_sized(&c->context, t, i, e->bytes);
+    /* A data directory that is a volume has the id of the first instance that ran on it. */
+    volume_home_sized(&c->storage.tasks, &c->context, t, e);
+    c->context.dirty = true;
+}
+
+void control_zone_read(struct control *c, struct turn *t, const struct event_zone_read *e)
+{
+    zones_read(&c->context.zones, t, e);
+    c->place.runs_us = t->now_us;
+    c->context.dirty = true;
+}
+
+void control_measure(struct control *c, struct turn *t, const struct event_measure *e)
+{
+    metrics_report_take_usage(c, e);
+    facts_begin(&c->alerts.facts, e->figures, e->figures_n, t->now_us);
+    control_metrics_measure(&c->figures, &c->mesh, &c->context, &c->locals, &c->alerts, &c->scaling,
+                            t);
+}
+
+/* Others decide for a host whose disk takes no writes. */
+static void look_at_disks(struct control *c, struct turn *t)
+{
+    struct catalog *all = &c->context.catalog;
+    struct ulid id;
+
+    while (stills_look(&all->stills, all->members, t->loads, t->now_us, &id)) {
+        catalog_deciders(all);
+        control_keys_member(&c->store, t, &id);
+        c->context.dirty = true;
+    }
+}
+
+void control_sample(struct control *c, struct turn *t)
+{
+    c->alerts.facts.network_out = c->network.problem.len > 0;
+    c->alerts.facts.ports_taken = c->network.status.taken_n;
+    alerts_look(&c->alerts, &c->context, t);
+    look_at_mesh(c, t);
+    mesh_canaries_look(&c->context, t, &c->mesh.status);
+    version_check_called(&c->place, &c->context, t, &c->mesh.status);
+    flag_reports_look(&c->flag_reports, &c->context, t);
+    flag_rollouts_look(&c->context, t);
+    look_at_disks(c, t);
+    backup_runs_look(&c->storage.backups, &c->locals, &c->context, t);
+    app_token_sweep(&c->locals, &c->context, t);
+    lost_tokens_look(c, t);
+    subscriptions_doubt(&c->door.subscriptions);
+    control_hurry(c, t); /* the mesh says nothing more of a call that waits */
+    scaling_look(c, t);
+    healing_look(c, t);
+    bus_start_look(&c->bus, c, t);
+    if (exporting_look(&c->exporting, &c->context, t))
+        metrics_report_push(c, t);
+}
+
+void control_data_moved(struct control *c, struct turn *t, const struct event_data_moved *e)
+{
+    if (backup_request_answered(&c->reads, &c->context, t, e))
+        return;
+    arrivals_moved(&c->arrivals, &c->locals, &c->context, t, e);
+    preflight_answered(&c->locals, &c->context, t, e);
+    storage_answered(&c->storage, &c->context, t, e);
+    c->context.dirty = true;
+}
+
+void control_lookup_failed(struct control *c, const struct turn *t)
+{
+    lookups_begin(&c->endpoints, &c->context, t, t->now_us + LOOKUPS_RETRY);
+}
+
+void control_surge(struct control *c, kith_time until_us)
+{
+    c->place.surge_until_us = until_us;
+}
+
+void control_caught_up(struct control *c)
+{
+    if (!c->context.caught_up)
+        c->context.caught_up = c->context.dirty = true;
+}
+
+void control_tell(struct control *c, struct turn *t)
+{
+    if (relayed_begin(&c->endpoints, &c->context))
+        c->bridges.fresh = c->context.dirty = true; /* the way there is to be told */
+    lookups_tell(&c->endpoints, &c->context, t);
+    mesh_addresses_save(c->context.mesh, t->state);
+    keyfeed_tell(&c->store, &c->context, t);
+}
+
+void control_leave(struct control *c, struct turn *t)
+{
+    if (!c->context.leaving)
+        c->context.leaving_us = t->now_us;
+    c->context.leaving = true;
+    ingress_look(&c->ingress, &c->endpoints, &c->context, t, c->mesh.status.ingress);
+    c->context.dirty = true;
+}
+
+bool control_idle(const struct control *c)
+{
+    struct service *s;
+
+    if (!host_idle(&c->locals) || c->store.voting.resigning || c->storage.sends_final)
+        return false;
+    if (!c->context.halting)
+        return true;
+    SERVICES_FOREACH(s, &c->context.catalog)
+    {
+        if (service_running(&c->context.catalog, s))
+            return false;
+    }
+    return true;
+}
+
+kith_time control_grace_end(const struct control *c)
+{
+    return host_grace_end(&c->locals);
+}
+
+bool control_halted(const struct control *c)
+{
+    return c->context.halting;
+}

@@ -1,0 +1,80 @@
+#ifndef KITH_CONTROL_INTERNAL_H
+#define KITH_CONTROL_INTERNAL_H
+/*
+ * All parts of control together: for control.c, which calls them in turn, and for requests and commands that involve
+ * several parts. Parts read the catalog and write rows. Each sees the writes of the others when it settles.
+ */
+#include "core/control/access/authorize.h"
+#include "core/control/alerts/alerts.h"
+#include "core/control/bus/bus_start.h"
+#include "core/control/commands/executor.h"
+#include "core/control/commands/watch.h"
+#include "core/control/common/context.h"
+#include "core/control/control.h"
+#include "core/control/endpoints/endpoint_set.h"
+#include "core/control/endpoints/ingress.h"
+#include "core/control/federation/bridges.h"
+#include "core/control/flags/flag_reports.h"
+#include "core/control/healing/healing.h"
+#include "core/control/host/arrival.h"
+#include "core/control/host/local.h"
+#include "core/control/host/mesh_trust.h"
+#include "core/control/https/https.h"
+#include "core/control/kv/key_store.h"
+#include "core/control/network/network.h"
+#include "core/control/placement/balance.h"
+#include "core/control/placement/place.h"
+#include "core/control/placement/regroup.h"
+#include "core/control/requests/backup.h"
+#include "core/control/requests/check_now.h"
+#include "core/control/requests/control_metrics.h"
+#include "core/control/requests/exec.h"
+#include "core/control/requests/log_list.h"
+#include "core/control/requests/logs.h"
+#include "core/control/requests/mesh_report.h"
+#include "core/control/requests/why_output.h"
+#include "core/control/scaling/scaling.h"
+#include "core/control/secrets/sealing.h"
+#include "core/control/storage/storage.h"
+#include "core/control/telemetry/exporting.h"
+
+struct control {
+    struct context context;
+    struct authorizer door;
+    struct place place; /* where things go */
+    struct balance balance;
+    struct regroup regroup;
+    struct locals locals;     /* what runs here */
+    struct arrivals arrivals; /* slots that move here with their data */
+    struct storage storage;
+    struct endpoint_set endpoints;
+    struct key_store store;
+    struct watch watch;
+    struct executor executor;
+    struct reads reads;
+    struct control_metrics figures;
+    struct mesh_trust mesh_trust;
+    struct network network;
+    struct sealing sealing;
+    struct mesh_told mesh;
+    struct ingress ingress;
+    struct https https;
+    struct exporting exporting;
+    struct check_asks check_asks; /* who waits for checks that were asked for */
+    struct why_waits why_waits;
+    struct log_lists log_lists;
+    struct backups backups;
+    struct alerts alerts;
+    struct bridges bridges;
+    struct scaling scaling;
+    struct flag_reports flag_reports;
+    struct healing healing;
+    struct bus_start bus;
+};
+
+/* Requests were counted: services with `scale:` may need more at once. */
+void control_hurry(struct control *c, struct turn *t);
+/* What is on hosts without their daemons is used as long as it answers. Returns when to look again. */
+kith_time control_watch_lost(struct control *c, struct turn *t);
+
+#endif

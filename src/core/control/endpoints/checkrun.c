@@ -1,0 +1,409 @@
+#include "core/control/endpoints/checkrun.h"
+
+#include "core/control/catalog/service_status.h"
+#include "core/control/common/check_text.h"
+#include "core/control/common/context.h"
+#include "core/control/endpoints/checklist.h"
+#include "core/control/endpoints/checktarget.h"
+#include "core/control/endpoints/endpoint_set.h"
+#include "core/control/endpoints/registrar.h"
+#include "core/state/hash.h"
+#include "core/wire/text.h"
+#include "lib/base/mem.h"
+
+#include <string.h>
+
+struct checkrun_entry {
+    TREE_ENTRY(checkrun_entry) by_id, by_time;
+    kith_time
+        at_us; /* when it is run next, or its answer is lost; KITH_NEVER: it is not among the times */
+    kith_time due_us; /* when it was to be run last */
+    kith_time said_us;
+    uint64_t number;              /* of the answer that is waited for; 0: none */
+    uint32_t every_ms, good, bad; /* in a row */
+    bool alias;
+    struct ulid registration;
+    struct bytes id; /* behind it */
+};
+
+static inline int compare_ids(const struct checkrun_entry *a, const struct checkrun_entry *b)
+{
+    return bytes_compare(a->id, b->id);
+}
+
+static inline int compare_times(const struct checkrun_entry *a, const struct checkrun_entry *b)
+{
+    if (a->at_us != b->at_us)
+        return a->at_us < b->at_us ? -1 : 1;
+    return compare_ids(a, b);
+}
+
+TREE_FUNCTIONS(checkrun_ids, checkrun_entry, by_id, compare_ids)
+TREE_FUNCTIONS(checkrun_times, checkrun_entry, by_time, compare_times)
+
+/* ---- entries ---- */
+
+static struct checkrun_entry *find(const struct endpoint_set *ep, struct bytes id)
+{
+    struct checkrun_entry key = {.id = id};
+
+    return TREE_FIND(checkrun_ids, (struct checkrun_ids *)(uintptr_t)&ep->run.ids, &key);
+}
+
+static void set_time(struct endpoint_set *ep, struct context *c, struct checkrun_entry *e,
+                     kith_time at_us)
+{
+    if (e->at_us != KITH_NEVER)
+        TREE_REMOVE(checkrun_times, &ep->run.times, e);
+    e->at_us = at_us;
+    if (at_us == KITH_NEVER)
+        return;
+    TREE_INSERT(checkrun_times, &ep->run.times, e);
+    c->deadline_us = kith_time_min(c->deadline_us, at_us);
+}
+
+static void drop(struct endpoint_set *ep, struct context *c, struct checkrun_entry *e)
+{
+    set_time(ep, c, e, KITH_NEVER);
+    TREE_REMOVE(checkrun_ids, &ep->run.ids, e);
+    ep->run.aliases -= e->alias;
+    mem_free(e);
+}
+
+void checkrun_deinit(struct checkrun *r)
+{
+    struct checkrun_entry *e, *next;
+
+    TREE_FOREACH_SAFE(e, checkrun_ids, &r->ids, next)
+    {
+        TREE_REMOVE(checkrun_ids, &r->ids, e);
+        mem_free(e);
+    }
+    *r = (struct checkrun){0};
+}
+
+/* ---- what is held ---- */
+
+static const struct check_plan *plan_in(const struct registration_row *row, struct bytes id)
+{
+    for (uint32_t i = 0; row && i < row->checks_n; i++) {
+        if (bytes_equal(row->checks[i].id, id))
+            return row->checks[i].plan;
+    }
+    return NULL;
+}
+
+static uint32_t every_of(const struct check_plan *plan)
+{
+    uint32_t every_ms = plan->every_ms ? plan->every_ms : (uint32_t)(CHECKRUN_EVERY / KITH_MS);
+
+    return every_ms < CHECKRUN_EVERY_MS ? CHECKRUN_EVERY_MS : every_ms;
+}
+
+static void add(struct endpoint_set *ep, struct context *c, const struct turn *t,
+                const struct ulid *registration, const struct endpoint_check *check)
+{
+    struct checkrun_entry *e = mem_alloc(sizeof(*e) + check->id.len);
+    kith_time first_us = t->now_us;
+
+    memcpy(e + 1, check->id.data, check->id.len);
+    e->id = bytes_of(e + 1, check->id.len);
+    e->registration = *registration;
+    e->every_ms = every_of(check->plan);
+    e->alias = check->plan->kind == RUN_KIND_ALIAS;
+    e->at_us = KITH_NEVER;
+    ep->run.aliases += e->alias;
+    if (!c->awake)
+        first_us += (kith_time)(hash64(e->id) % e->every_ms) * KITH_MS;
+    e->due_us = first_us - e->every_ms * KITH_MS;
+    TREE_INSERT(checkrun_ids, &ep->run.ids, e);
+    set_time(ep, c, e, first_us);
+}
+
+static bool same_plan(const struct check_plan *a, const struct check_plan *b)
+{
+    struct buf x = {0}, y = {0};
+
+    if (!a || !b)
+        return false;
+    check_plan_encode(&x, a);
+    check_plan_encode(&y, b);
+    bool same = bytes_equal(buf_bytes(&x), buf_bytes(&y));
+
+    buf_deinit(&x);
+    buf_deinit(&y);
+    return same;
+}
+
+/* One that says something else is run at once. */
+static void take_one(struct endpoint_set *ep, struct context *c, const struct turn *t,
+                     const struct ulid *registration, const struct endpoint_check *check,
+                     const struct registration_row *was)
+{
+    struct checkrun_entry *e = find(ep, check->id);
+
+    if (e && same_plan(check->plan, plan_in(was, check->id)))
+        return;
+    if (e)
+        drop(ep, c, e);
+    add(ep, c, t, registration, check);
+}
+
+void checkrun_take(struct endpoint_set *ep, struct context *c, const struct turn *t,
+                   const struct ulid *registration, const struct registration_row *was,
+                   const struct registration_row *is)
+{
+    for (uint32_t i = 0; was && i < was->checks_n; i++) {
+        struct checkrun_entry *e =
+            plan_in(is, was->checks[i].id) ? NULL : find(ep, was->checks[i].id);
+
+        if (e && ulid_equal(&e->registration, registration))
+            drop(ep, c, e);
+    }
+    for (uint32_t i = 0; is && i < is->checks_n; i++) {
+        if (is->checks[i].plan)
+            take_one(ep, c, t, registration, &is->checks[i], was);
+    }
+}
+
+void checkrun_look(struct endpoint_set *ep, struct context *c)
+{
+    ep->run.look = ep->run.look || ep->run.aliases;
+    c->dirty = c->dirty || ep->run.look;
+}
+
+/* ---- which may be run ---- */
+
+/* This host has it, whatever it is called. */
+static bool is_here(const struct context *c, struct bytes host)
+{
+    struct bytes name = node_name(&c->catalog, &c->self);
+
+    return checktarget_is_loopback(host) || bytes_equal_str(host, c->host.reach) ||
+           hostaddr_has(&c->host, host) || bytes_equal(host, name);
+}
+
+const char *checkrun_refusal(const struct endpoint_set *ep, const struct context *c,
+                             const struct check_plan *plan, struct bytes addr)
+{
+    struct checktarget target;
+    const char *why = NULL;
+
+    if (plan->kind == RUN_KIND_ALIAS)
+        return plan->target.len || plan->node.len ? NULL : "an alias needs the ID of a service";
+    if (plan->kind == RUN_KIND_SCRIPT && !plan->argv_n)
+        return "a script needs the program and its arguments";
+    if (plan->kind == RUN_KIND_SCRIPT)
+        return ep->run.scripts ? NULL
+                               : "checks that run programs need kithd --check-scripts at this host";
+    if (checktarget_read(&target, plan, &why))
+        return why;
+    if (ep->run.other_hosts || is_here(c, target.host) ||
+        (bytes_equal(target.host, addr) && !checktarget_is_link_local(target.host)))
+        return NULL;
+    return "a check must target the service's own host; other targets need kithd --check-other-hosts on this host";
+}
+
+/* ---- what was found ---- */
+
+static void say(struct endpoint_set *ep, struct context *c, struct turn *t,
+                struct checkrun_entry *e, enum endpoint_health health, struct bytes text)
+{
+    const struct registration *r = registrations_find(ep, c, &e->registration);
+    struct arena mem = {0};
+
+    if (!r)
+        return;
+    struct registration_row row = *registration_says(r, &mem);
+    struct checklist list = checklist_of(&row, &mem);
+    struct endpoint_check *check = checklist_find(&list, e->id);
+    /* "exit status 1" has one part, "HTTP GET URL: 503" has two. */
+    bool script = !check || !check->plan || check->plan->kind == RUN_KIND_SCRIPT;
+    struct bytes result = check_text_result(text, script ? 1 : 2);
+    struct bytes output = wire_text_clip(result, ENDPOINT_CHECK_OUTPUT_MAX);
+    bool says_else = check && !bytes_equal(check->output, output);
+
+    if (check && (check->health != health ||
+                  (says_else && (!check->output.len || t->now_us >= e->said_us + CHECKRUN_SAY)))) {
+        if (result.len < text.len)
+            effect_log(t->out, LOG_INFO_, "check " BYTES_FMT ": " BYTES_FMT, BYTES_ARG(e->id),
+                       BYTES_ARG(text));
+        e->said_us = t->now_us;
+        check->health = health;
+        check->output = output;
+        checklist_put(&row, &list, &mem);
+        (void)registrations_rewrite(ep, c, t, r, &row);
+    }
+    arena_deinit(&mem);
+}
+
+static uint32_t threshold(uint32_t n)
+{
+    return n ? n : 1;
+}
+
+/* A warning is a good answer, as in Consul. */
+static void count(struct endpoint_set *ep, struct context *c, struct turn *t,
+                  struct checkrun_entry *e, const struct check_plan *plan,
+                  const struct event_checked *found)
+{
+    bool good = found->ok || found->warning;
+
+    e->good = good ? e->good + 1 : 0;
+    e->bad = good ? 0 : e->bad + 1;
+    if (good && e->good >= threshold(plan->pass))
+        say(ep, c, t, e, found->ok ? ENDPOINT_HEALTH_PASSING : ENDPOINT_HEALTH_WARNING,
+            found->text);
+    else if (!good && e->bad >= threshold(plan->fail))
+        say(ep, c, t, e, ENDPOINT_HEALTH_CRITICAL, found->text);
+}
+
+/* When it is due after this; what was missed is not made up for. */
+static kith_time next_time(const struct checkrun_entry *e, kith_time now_us)
+{
+    kith_time next_us = e->due_us + e->every_ms * KITH_MS;
+
+    return next_us > now_us ? next_us : now_us;
+}
+
+bool checkrun_checked(struct endpoint_set *ep, struct context *c, struct turn *t,
+                      const struct event_checked *found)
+{
+    bool host = ulid_equal(&found->instance, &c->self);
+    const struct ulid id = host ? (struct ulid){0} : found->instance;
+    const struct registration *r = TREE_EMPTY(&ep->run.ids) ? NULL : registrations_find(ep, c, &id);
+    struct arena mem = {0};
+
+    if (!r)
+        return false;
+    const struct registration_row *row = registration_says(r, &mem);
+
+    for (uint32_t i = 0; i < row->checks_n; i++) {
+        struct checkrun_entry *e = row->checks[i].plan ? find(ep, row->checks[i].id) : NULL;
+
+        if (!e || !e->number || e->number != found->number)
+            continue;
+        e->number = 0;
+        set_time(ep, c, e, next_time(e, t->now_us));
+        count(ep, c, t, e, row->checks[i].plan, found);
+        break;
+    }
+    arena_deinit(&mem);
+    return true;
+}
+
+/* ---- aliases ---- */
+
+/* The registration, or the host alone when there is none to be named; and how it does. */
+static enum endpoint_health health_of(struct endpoint_set *ep, struct context *c,
+                                      const struct turn *t, const struct check_plan *plan,
+                                      const char **ret_text)
+{
+    const struct member *m =
+        members_find(c->catalog.members, plan->node.len ? plan->node : ulid_bytes(&c->self));
+    struct ulid key[2] = {c->self, registrar_id(plan->target)};
+    struct registration_row says = {0};
+    struct arena mem = {0};
+    struct wire_error err;
+
+    if (plan->node.len && (!m || m->state != MEMBER_STATE_ALIVE)) {
+        *ret_text = "the host is not alive";
+        return ENDPOINT_HEALTH_CRITICAL;
+    }
+    key[0] = m ? m->id : c->self;
+    enum endpoint_health worst = registrations_host_health(ep, &key[0]);
+    const struct row *row =
+        plan->target.len ? state_get(t->state, TABLE_ID_REGISTRATION, bytes_of(key, sizeof(key)))
+                         : NULL;
+    bool missing =
+        plan->target.len && (!row || registration_row_decode(&says, row->value, &mem, &err) != 0);
+
+    *ret_text = "All checks passing.";
+    if (missing) {
+        *ret_text = "the aliased service is not registered there";
+        worst = ENDPOINT_HEALTH_CRITICAL;
+    } else {
+        worst = says.health > worst ? says.health : worst;
+        if (worst != ENDPOINT_HEALTH_PASSING)
+            *ret_text = "a check of the aliased service, or of its host, is not passing";
+    }
+    arena_deinit(&mem);
+    return worst;
+}
+
+static void look_at_aliases(struct endpoint_set *ep, struct context *c)
+{
+    struct checkrun_entry *e;
+
+    ep->run.look = false;
+    TREE_FOREACH (e, checkrun_ids, &ep->run.ids) {
+        if (e->alias)
+            set_time(ep, c, e, 0);
+    }
+}
+
+/* ---- running ---- */
+
+static void run(struct endpoint_set *ep, struct context *c, struct turn *t,
+                struct checkrun_entry *e, const struct registration_row *row,
+                const struct check_plan *plan)
+{
+    const char *why = checkrun_refusal(ep, c, plan, row->addr);
+    kith_time timeout_us = plan->timeout_ms ? plan->timeout_ms * KITH_MS : CHECKRUN_TIMEOUT;
+
+    bool host = ulid_is_zero(&e->registration); /* zero is what lost.h asks by */
+
+    e->due_us = e->at_us;
+    if (why) { /* the daemon was started again, with less */
+        set_time(ep, c, e, next_time(e, t->now_us));
+        say(ep, c, t, e, ENDPOINT_HEALTH_CRITICAL, bytes_str(why));
+        return;
+    }
+    e->number = ++ep->run.last;
+    set_time(ep, c, e, t->now_us + timeout_us + CHECKRUN_LOST);
+    effects_add(t->out, &(struct effect){
+                            .kind = EFFECT_CHECK,
+                            .check = {.instance = host ? c->self : e->registration,
+                                      .number = e->number,
+                                      .plan = plan,
+                                      .elsewhere = ep->run.other_hosts,
+                                      .timeout_ms = (uint32_t)(timeout_us / KITH_MS)},
+                        });
+}
+
+static void look(struct endpoint_set *ep, struct context *c, struct turn *t,
+                 struct checkrun_entry *e)
+{
+    const struct registration *r = registrations_find(ep, c, &e->registration);
+    struct arena mem = {0};
+    const struct registration_row *row = r ? registration_says(r, &mem) : NULL;
+    const struct check_plan *plan = plan_in(row, e->id);
+    const char *text;
+
+    if (!row || !plan) {
+        set_time(ep, c, e, KITH_NEVER);
+    } else if (e->alias) {
+        set_time(ep, c, e, KITH_NEVER);
+        enum endpoint_health health = health_of(ep, c, t, plan, &text);
+
+        say(ep, c, t, e, health, bytes_str(text));
+    } else if (e->number) { /* its answer got lost */
+        e->number = 0;
+        set_time(ep, c, e, next_time(e, t->now_us));
+        count(ep, c, t, e, plan, &(struct event_checked){.text = bytes_str("no response")});
+    } else {
+        run(ep, c, t, e, row, plan);
+    }
+    arena_deinit(&mem);
+}
+
+kith_time checkrun_settle(struct endpoint_set *ep, struct context *c, struct turn *t)
+{
+    struct checkrun_entry *e;
+
+    if (ep->run.look)
+        look_at_aliases(ep, c);
+    while ((e = TREE_FIRST(checkrun_times, &ep->run.times)) != NULL && e->at_us <= t->now_us)
+        look(ep, c, t, e);
+    return e ? e->at_us : KITH_NEVER;
+}

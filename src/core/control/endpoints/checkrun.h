@@ -1,0 +1,64 @@
+#ifndef KITH_CONTROL_CHECKRUN_H
+#define KITH_CONTROL_CHECKRUN_H
+/*
+ * Runs the checks of this host's registrations that have a plan (endpoint_check.plan). It schedules each check, has it
+ * run (EFFECT_CHECK), and interprets the results: passing after `pass` consecutive successes, critical after `fail`
+ * failures. The row is written when the check's health changes. Its output is written with that, or after CHECKRUN_SAY.
+ *
+ * An alias mirrors the registration that it names, and that one's host. It is evaluated when either changes, and runs
+ * nothing.
+ *
+ * Only a host's own user can have programs run, and a check can target only the registration's own host, unless the
+ * daemon was started with `--check-scripts` and `--check-other-hosts`: the permission to register services must not
+ * grant more than that. Both rules are checked at registration, and again at each run.
+ *
+ * A check is due `every_ms` after it was last due, however long it takes, but never overlaps with itself. After the
+ * daemon starts, the checks are spread over their intervals.
+ */
+#include "core/state/turn.h"
+#include "core/wire/gen/service.h"
+#include "lib/base/arena.h"
+#include "lib/base/tree.h"
+
+#define CHECKRUN_EVERY    (10 * KITH_SEC) /* where a plan says nothing; as Consul, like the next two */
+#define CHECKRUN_TIMEOUT  (10 * KITH_SEC)
+#define CHECKRUN_SAY      (5 * KITH_MIN)
+#define CHECKRUN_EVERY_MS 1000u          /* more often nothing is checked */
+#define CHECKRUN_LOST     (5 * KITH_SEC) /* beyond the time-out: the answer will not come any more */
+
+struct checkrun_entry;
+struct context;
+struct endpoint_set;
+
+TREE_HEAD(checkrun_ids, checkrun_entry);
+TREE_HEAD(checkrun_times, checkrun_entry);
+
+struct checkrun { /* a zeroed one is valid and empty */
+    struct checkrun_ids ids;
+    struct checkrun_times times;
+    uint64_t last;    /* number of the last one that was run */
+    uint32_t aliases; /* how many of them are such */
+    bool look;        /* something that an alias may name has changed */
+    bool scripts, other_hosts;
+};
+
+void checkrun_deinit(struct checkrun *r);
+
+/* Why this peer does not run it for a registration at this address; NULL: it does. */
+const char *checkrun_refusal(const struct endpoint_set *ep, const struct context *c,
+                             const struct check_plan *plan, struct bytes addr);
+
+/* One of this peer's registrations has these checks in place of those; either may be NULL. What is not new keeps its
+ * time. */
+void checkrun_take(struct endpoint_set *ep, struct context *c, const struct turn *t,
+                   const struct ulid *registration, const struct registration_row *was,
+                   const struct registration_row *is);
+/* A registration or a member has changed, anywhere. */
+void checkrun_look(struct endpoint_set *ep, struct context *c);
+/* An answer. False: it is not about one of these. */
+bool checkrun_checked(struct endpoint_set *ep, struct context *c, struct turn *t,
+                      const struct event_checked *e);
+/* Has run what is due. Returns when the next is. */
+kith_time checkrun_settle(struct endpoint_set *ep, struct context *c, struct turn *t);
+
+#endif

@@ -1,0 +1,319 @@
+#include "core/control/endpoints/failover.h"
+
+#include "core/control/catalog/service_status.h"
+#include "core/control/common/context.h"
+#include "core/control/endpoints/endpoint_set.h"
+#include "core/control/endpoints/remotes.h"
+#include "core/state/loads.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define BUSY_PARTS 250u /* loads.h */
+
+struct failing {
+    struct bytes name;
+    bool down, busy;
+    kith_time turns_us; /* the other state holds since then; 0: it does not */
+};
+
+void failover_deinit(struct failover *f)
+{
+    arena_deinit(&f->mem);
+    arena_deinit(&f->others);
+    *f = (struct failover){0};
+}
+
+static int by_trip(const void *a, const void *b)
+{
+    const struct failover_peer *x = a, *y = b;
+
+    if (x->trip_us != y->trip_us)
+        return x->trip_us < y->trip_us ? -1 : 1;
+    return bytes_compare(x->name, y->name);
+}
+
+static bool is_known(const struct failover *f, const struct failover_peer *peer)
+{
+    for (uint32_t i = 0; i < f->peers_n; i++) {
+        if (bytes_equal(f->peers[i].name, peer->name))
+            return f->peers[i].trip_us == peer->trip_us && f->peers[i].free == peer->free;
+    }
+    return false;
+}
+
+void failover_peers(struct failover *f, const struct failover_peer *list, uint32_t n)
+{
+    uint32_t known = 0;
+
+    while (known < n && is_known(f, &list[known]))
+        known++;
+    if (known == n && n == f->peers_n)
+        return;
+    f->news = true;
+    arena_reset(&f->others);
+    f->peers = arena_array(&f->others, n, sizeof(*f->peers));
+    f->peers_n = n;
+    for (uint32_t i = 0; i < n; i++) {
+        f->peers[i] = list[i];
+        f->peers[i].name = arena_bytes(&f->others, list[i].name);
+    }
+    if (n > 1)
+        qsort(f->peers, n, sizeof(*f->peers), by_trip);
+}
+
+/* ---- which services ---- */
+
+static struct failing *find(const struct failover *f, struct bytes name)
+{
+    for (uint32_t i = 0; i < f->count; i++) {
+        if (bytes_equal(f->items[i].name, name))
+            return &f->items[i];
+    }
+    return NULL;
+}
+
+static const struct service_spec *spec_of(const struct context *c, struct bytes name)
+{
+    const struct service *s = catalog_find(&c->catalog, name);
+
+    return s ? service_spec(&c->catalog, s) : NULL;
+}
+
+static void read_files(struct failover *f, const struct context *c)
+{
+    struct failover now = {0};
+    struct service *s;
+    uint32_t most = 0;
+
+    SERVICES_FOREACH(s, &c->catalog)
+    most++;
+    now.items = arena_array(&now.mem, most, sizeof(*now.items));
+    SERVICES_FOREACH(s, &c->catalog)
+    {
+        const struct service_spec *spec = service_spec(&c->catalog, s);
+        const struct failing *was = spec ? find(f, spec->name) : NULL;
+
+        if (!spec || !spec->abroad.failover_n || !service_kept(&c->catalog, s))
+            continue;
+        struct failing *one = &now.items[now.count++];
+
+        if (was)
+            *one = *was;
+        one->name = arena_bytes(&now.mem, spec->name);
+    }
+    arena_deinit(&f->mem);
+    f->mem = now.mem;
+    f->items = now.items;
+    f->count = now.count;
+    f->read = true;
+}
+
+/* ---- how they do ---- */
+
+static bool is_well(const struct endpoint_set *ep, const struct context *c, struct bytes name)
+{
+    const struct service *s = catalog_find(&c->catalog, name);
+    struct registrations_walk registered = registrations_of(ep, c, name);
+    const struct registration *r;
+    struct arena mem = {0};
+    bool well = s && service_healthy(&c->catalog, s) > 0;
+
+    while (!well && (r = registrations_next(&registered)) != NULL)
+        well = registration_says(r, &mem)->health != ENDPOINT_HEALTH_CRITICAL;
+    arena_deinit(&mem);
+    return well;
+}
+
+/* Percent of the processors of those hosts that have healthy instances. */
+static uint32_t free_of(const struct context *c, const struct turn *t, struct bytes name)
+{
+    const struct service *s = catalog_find(&c->catalog, name);
+    uint32_t hosts = 0, busy = 0;
+    struct load_value load;
+    struct instance *i;
+
+    if (!s)
+        return 100;
+    INSTANCES_FOREACH (i, service_instances(s)) {
+        if (!instance_healthy(&c->catalog, i) ||
+            !loads_host(t->loads, instance_node(i), t->now_us, &load))
+            continue;
+        hosts++;
+        busy += load.value >> 8;
+    }
+    uint32_t part = hosts ? busy / hosts : 0;
+
+    return part < BUSY_PARTS ? 100 - 100 * part / BUSY_PARTS : 0;
+}
+
+/* `other`: it would be in the other state by what is seen now. True: it has been so for long enough. */
+static bool turns(struct failing *one, bool other, kith_time now_us, kith_time for_us)
+{
+    if (!other)
+        one->turns_us = 0;
+    else if (!one->turns_us)
+        one->turns_us = now_us;
+    if (!other || now_us < one->turns_us + for_us)
+        return false;
+    one->turns_us = 0;
+    return true;
+}
+
+/* Returns when to look again. */
+static kith_time judge(const struct endpoint_set *ep, const struct context *c, const struct turn *t,
+                       struct failing *one)
+{
+    const struct service_spec *spec = spec_of(c, one->name);
+    bool well = is_well(ep, c, one->name);
+
+    if (!well) {
+        one->down = true;
+        one->busy = false;
+        one->turns_us = 0;
+        return KITH_NEVER;
+    }
+    if (one->down) {
+        if (!turns(one, /* other= */ true, t->now_us, FAILOVER_BACK))
+            return one->turns_us + FAILOVER_BACK;
+        one->down = false;
+    }
+    if (!spec || !spec->abroad.busy) {
+        one->busy = false;
+        return KITH_NEVER;
+    }
+    uint32_t free = free_of(c, t, one->name);
+
+    if (!one->busy && turns(one, free < FAILOVER_FULL, t->now_us, FAILOVER_FULL_FOR))
+        one->busy = true;
+    else if (one->busy && turns(one, free >= FAILOVER_CALM, t->now_us, FAILOVER_CALM_FOR))
+        one->busy = false;
+    return t->now_us + FAILOVER_LOOK;
+}
+
+kith_time failover_settle(struct endpoint_set *ep, struct context *c, const struct turn *t)
+{
+    struct failover *f = &ep->failover;
+    kith_time at_us = KITH_NEVER;
+
+    if (!f->peers_n)
+        return KITH_NEVER;
+    if (!f->read)
+        read_files(f, c);
+    for (uint32_t i = 0; i < f->count; i++) {
+        struct failing was = f->items[i];
+
+        at_us = kith_time_min(at_us, judge(ep, c, t, &f->items[i]));
+        if (was.down != f->items[i].down || was.busy != f->items[i].busy || f->news)
+            lookup_changes_service(&ep->lookups.changes, was.name);
+    }
+    f->news = false;
+    return at_us;
+}
+
+/* ---- who answers ---- */
+
+static struct bytes name_at(struct bytes service, struct bytes bridge, struct arena *mem)
+{
+    return bytes_str(
+        arena_printf(mem, BYTES_FMT "@" BYTES_FMT, BYTES_ARG(service), BYTES_ARG(bridge)));
+}
+
+/* It has endpoints of that service, and `gives` percent of its processors free. */
+static bool can_answer(const struct turn *t, const struct failover_peer *peer, uint32_t gives,
+                       struct bytes name, struct arena *mem)
+{
+    struct lookup_service s = {.name = name};
+
+    return (!gives || peer->free > gives) && remotes_fill(t, &s, mem) && s.endpoints_n > 0;
+}
+
+static const struct failover_peer *choose(const struct failover *f, const struct turn *t,
+                                          const struct service_spec *spec, uint32_t gives,
+                                          struct arena *mem)
+{
+    for (uint32_t i = 0; i < spec->abroad.failover_n; i++) {
+        struct bytes wanted = spec->abroad.failover[i];
+        bool near = bytes_equal_str(wanted, FAILOVER_NEAR);
+
+        for (uint32_t k = 0; k < f->peers_n; k++) {
+            const struct failover_peer *peer = &f->peers[k];
+
+            if ((near || bytes_equal(peer->name, wanted)) &&
+                can_answer(t, peer, gives, name_at(spec->name, peer->name, mem), mem))
+                return peer;
+        }
+    }
+    return NULL;
+}
+
+struct bytes failover_first(const struct endpoint_set *ep, const struct turn *t,
+                            const struct service_spec *spec, struct arena *mem)
+{
+    const struct failover_peer *peer = choose(&ep->failover, t, spec, /* gives= */ 0, mem);
+
+    return peer ? name_at(spec->name, peer->name, mem) : (struct bytes){0};
+}
+
+struct bytes failover_instead(const struct endpoint_set *ep, const struct context *c,
+                              const struct turn *t, struct bytes service, struct arena *mem)
+{
+    const struct failing *one = find(&ep->failover, service);
+    const struct service_spec *spec = one && one->down ? spec_of(c, service) : NULL;
+
+    return spec ? failover_first(ep, t, spec, mem) : (struct bytes){0};
+}
+
+struct bytes failover_beside(const struct endpoint_set *ep, const struct context *c,
+                             const struct turn *t, struct bytes service, struct arena *mem)
+{
+    const struct failing *one = find(&ep->failover, service);
+    const struct service_spec *spec = one && one->busy ? spec_of(c, service) : NULL;
+    const struct failover_peer *peer =
+        spec ? choose(&ep->failover, t, spec, FAILOVER_GIVES, mem) : NULL;
+
+    return peer ? name_at(service, peer->name, mem) : (struct bytes){0};
+}
+
+/* Those of the other cluster behind the own ones, each for half of what that has free. */
+static void add_beside(struct lookup_service *ret, const struct lookup_service *other,
+                       uint32_t free, struct arena *mem)
+{
+    uint32_t n = ret->endpoints_n;
+    struct lookup_endpoint *list = arena_array(mem, n + other->endpoints_n, sizeof(*list));
+
+    if (n)
+        memcpy(list, ret->endpoints, n * sizeof(*list));
+    for (uint32_t i = 0; i < other->endpoints_n; i++) {
+        list[n] = other->endpoints[i];
+        list[n++].weight = LOOKUP_WEIGHT * free / 200;
+    }
+    ret->endpoints = list;
+    ret->endpoints_n = n;
+}
+
+void failover_fill(const struct endpoint_set *ep, const struct context *c, const struct turn *t,
+                   struct lookup_service *ret, struct arena *mem)
+{
+    const struct failing *one = find(&ep->failover, ret->name);
+    const struct service_spec *spec =
+        one && (one->down || one->busy) ? spec_of(c, ret->name) : NULL;
+    uint32_t gives = one && one->busy ? FAILOVER_GIVES : 0;
+    const struct failover_peer *peer = spec ? choose(&ep->failover, t, spec, gives, mem) : NULL;
+
+    if (!peer)
+        return;
+    struct lookup_service other = {.name = name_at(ret->name, peer->name, mem)};
+
+    (void)remotes_fill(t, &other, mem);
+    if (gives) {
+        add_beside(ret, &other, peer->free - 1, mem);
+        return;
+    }
+    ret->endpoints = other.endpoints;
+    ret->endpoints_n = other.endpoints_n;
+    ret->tags = other.tags;
+    ret->tags_n = other.tags_n;
+    ret->meta = other.meta; /* which says whose they are */
+    ret->meta_n = other.meta_n;
+}

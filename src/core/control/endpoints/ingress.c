@@ -1,0 +1,191 @@
+#include "core/control/endpoints/ingress.h"
+
+#include "core/control/catalog/service_status.h"
+#include "core/control/catalog/tags.h"
+#include "core/control/endpoints/endpoint_set.h"
+#include "core/state/hash.h"
+#include "core/wire/ingress_names.h"
+#include "lib/base/default_ports.h"
+#include "lib/base/ipaddr.h"
+
+/* ---- settings ---- */
+
+struct ingress_settings ingress_stored(const struct state *state, struct arena *mem)
+{
+    const struct row *row = state_get(state, TABLE_ID_CLUSTER, bytes_str(INGRESS_KEY));
+    struct ingress_settings s;
+    struct wire_error err;
+
+    if (!row || ingress_settings_decode(&s, arena_bytes(mem, row->value), mem, &err))
+        return (struct ingress_settings){0};
+    return s;
+}
+
+static bool is_manual(const struct state *state)
+{
+    return state_get(state, TABLE_ID_CLUSTER, bytes_str(INGRESS_MANUAL)) != NULL;
+}
+
+struct ingress_settings ingress_effective(const struct state *state, struct arena *mem)
+{
+    struct ingress_settings s = ingress_stored(state, mem);
+
+    if (!s.hosts_n) {
+        struct bytes *hosts = arena_alloc(mem, sizeof(*hosts));
+
+        *hosts = bytes_str(is_manual(state) ? INGRESS_NONE : INGRESS_ALL);
+        s.hosts = hosts;
+        s.hosts_n = 1;
+    }
+    s.http_port = s.http_port ? s.http_port : PORT_INGRESS;
+    s.https_port = s.https_port ? s.https_port : PORT_INGRESS_TLS;
+    return s;
+}
+
+static bool matches(struct bytes selector, const struct member *host)
+{
+    struct pair tag = ingress_selector_tag(selector);
+
+    return bytes_equal_str(selector, INGRESS_ALL) ||
+           (!bytes_equal_str(selector, INGRESS_NONE) &&
+            bytes_equal(tags_value(host, tag.key), tag.value));
+}
+
+bool ingress_selects(const struct ingress_settings *s, const struct member *host)
+{
+    for (uint32_t i = 0; host && host->row && i < s->hosts_n; i++) {
+        if (matches(s->hosts[i], host))
+            return true;
+    }
+    return false;
+}
+
+/* ---- notes ---- */
+
+static struct bytes problem_key(const struct ulid *node, struct arena *mem)
+{
+    return bytes_str(arena_printf(mem, INGRESS_PROBLEM "%s", ulid_text(node).s));
+}
+
+struct bytes ingress_problem(const struct state *state, const struct member *host,
+                             struct arena *mem)
+{
+    const struct row *row = state_get(state, TABLE_ID_CLUSTER, problem_key(&host->id, mem));
+    struct ingress_note note;
+    struct wire_error err;
+
+    if (!row || host->state != MEMBER_STATE_ALIVE ||
+        ingress_note_decode(&note, arena_bytes(mem, row->value), mem, &err))
+        return (struct bytes){0};
+    return note.text;
+}
+
+/* A write that fails is repeated by the next look. */
+static void put_note(struct context *c, struct turn *t, struct bytes key, struct bytes text)
+{
+    struct buf value = {0};
+
+    if (members_feature(c->catalog.members) < FEATURE_BRIDGES) /* the table had one key before */
+        return;
+    ingress_note_encode(&value, &(struct ingress_note){.text = text});
+    (void)context_put(c, t, TABLE_ID_CLUSTER, key, buf_bytes(&value), /* major= */ 0);
+    buf_deinit(&value);
+}
+
+static void report(struct context *c, struct turn *t, struct bytes problem, struct arena *mem)
+{
+    struct bytes key = problem_key(&c->self, mem);
+
+    if (problem.len)
+        put_note(c, t, key, problem);
+    else if (state_get(t->state, TABLE_ID_CLUSTER, key))
+        (void)context_delete(c, t, TABLE_ID_CLUSTER, key, /* major= */ 0);
+}
+
+/* ---- this host ---- */
+
+static bool has_names(const struct context *c)
+{
+    const struct service *s;
+
+    SERVICES_FOREACH(s, &c->catalog)
+    {
+        if (service_kept(&c->catalog, s) && service_spec(&c->catalog, s)->mesh.host.len)
+            return true;
+    }
+    return false;
+}
+
+void ingress_start(struct ingress *in, const struct context *c, bool flags)
+{
+    in->flags = flags;
+    in->manual = flags || (in->upgraded && has_names(c));
+}
+
+/* Exactly half is not enough: of two hosts, the survivor has to stay in service. */
+static bool is_partitioned(const struct members *members)
+{
+    size_t dead = 0;
+
+    for (const struct member *m = members_first(members); m; m = members_next(members, m))
+        dead += m->state == MEMBER_STATE_DEAD && m->row && !m->forgotten && !m->restarting;
+    return dead > members_alive(members);
+}
+
+static bool is_healthy(const struct endpoint_set *ep, const struct context *c)
+{
+    return !c->leaving && !c->halting && !drains_has(&c->drains, &c->self) &&
+           !maintenance_of(ep, &c->self, &(struct ulid){0}) && !is_partitioned(c->catalog.members);
+}
+
+static void send_effect(struct ingress *in, struct turn *t, const struct effect_ingress *e)
+{
+    struct buf text = {0};
+
+    effect_ingress_encode(&text, e);
+    uint64_t hash = hash64(buf_bytes(&text));
+
+    buf_deinit(&text);
+    if (hash == in->sent_hash && t->now_us < in->sent_us + INGRESS_REPEAT)
+        return;
+    in->sent_hash = hash;
+    in->sent_us = t->now_us;
+    effects_add(t->out, &(struct effect){.kind = EFFECT_INGRESS, .ingress = *e});
+}
+
+void ingress_look(struct ingress *in, struct endpoint_set *ep, struct context *c, struct turn *t,
+                  struct bytes problem)
+{
+    const struct members *members = c->catalog.members;
+    bool meshed = mesh_addresses_next(c->mesh, (struct bytes){0}).len > 0;
+    bool named = meshed && has_names(c), listened = ep->lookups.ingress;
+    struct arena mem = {0};
+
+    if (in->manual && !is_manual(t->state) &&
+        (named || voters_stage(&c->catalog) == FIRST_START_OVER))
+        put_note(c, t, bytes_str(INGRESS_MANUAL), (struct bytes){0});
+    if (!named && !listened)
+        return;
+    struct ingress_settings s = ingress_effective(t->state, &mem);
+    /* A host of an earlier release may have --ingress and cannot write the row. But its return closes no port. */
+    bool decided = listened || members_feature(members) >= FEATURE_INGRESS ||
+                   ingress_stored(t->state, &mem).hosts_n;
+    struct bytes bind = bytes_str(c->host.bind);
+    struct effect_ingress e = {
+        .listens = named &&
+                   (in->flags || (decided && ingress_selects(&s, members_get(members, &c->self)))),
+        /* Several daemons may share one machine that way. */
+        .address = ipaddr_scope(bind) == IPADDR_LOOPBACK ? bind : (struct bytes){0},
+        .http_port = s.http_port,
+        .https_port = s.https_port,
+        .trusted_proxies = s.trusted_proxies,
+        .trusted_proxies_n = s.trusted_proxies_n,
+        .healthy = is_healthy(ep, c),
+    };
+
+    ep->lookups.ingress = e.listens;
+    if (e.listens || listened)
+        send_effect(in, t, &e);
+    report(c, t, e.listens ? problem : (struct bytes){0}, &mem);
+    arena_deinit(&mem);
+}

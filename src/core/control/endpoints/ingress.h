@@ -1,0 +1,46 @@
+#ifndef KITH_CONTROL_INGRESS_H
+#define KITH_CONTROL_INGRESS_H
+/*
+ * Whether this host accepts requests from outside, and whether load balancers should send any.
+ *
+ * No host listens while no service has an ingress name. Otherwise a host listens if it was started with --ingress, or
+ * if the setting `hosts` selects it. The default of that setting is `all`. It is `none` once a host has written the row
+ * INGRESS_MANUAL, which it does if it has --ingress, or if it was upgraded while services had ingress names. So an
+ * upgrade opens no port.
+ *
+ * A host that cannot open a port writes the reason into a row, so that `kith why` shows it on every host.
+ */
+#include "core/control/common/context.h"
+
+#define INGRESS_KEY     "ingress" /* in table cluster, as the next two */
+#define INGRESS_MANUAL  "ingress/manual"
+#define INGRESS_PROBLEM "ingress/problem/" /* and the node id */
+#define INGRESS_ALL     "all"
+#define INGRESS_NONE    "none"
+#define INGRESS_REPEAT  (5 * KITH_SEC) /* the mesh thread takes silence as a failure */
+
+struct endpoint_set;
+
+struct ingress {   /* a zeroed one is valid */
+    bool upgraded; /* the previous run of this host had a release without the setting */
+    bool flags;    /* it has --ingress */
+    bool manual;   /* INGRESS_MANUAL is to be written */
+    uint64_t sent_hash;
+    kith_time sent_us;
+};
+
+/* After the stored rows were loaded. */
+void ingress_start(struct ingress *in, const struct context *c, bool flags);
+/* Once a second. `problem`: why a port cannot be opened here, or empty. Sets lookups.ingress. */
+void ingress_look(struct ingress *in, struct endpoint_set *ep, struct context *c, struct turn *t,
+                  struct bytes problem);
+
+/* The settings as stored, and with their defaults. In mem. */
+struct ingress_settings ingress_stored(const struct state *state, struct arena *mem);
+struct ingress_settings ingress_effective(const struct state *state, struct arena *mem);
+bool ingress_selects(const struct ingress_settings *s, const struct member *host);
+/* Why a live host does not listen; empty: it reports no problem. In mem. */
+struct bytes ingress_problem(const struct state *state, const struct member *host,
+                             struct arena *mem);
+
+#endif

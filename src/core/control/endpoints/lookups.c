@@ -1,0 +1,494 @@
+#include "core/control/endpoints/lookups.h"
+
+#include "core/control/catalog/flag_rows.h"
+#include "core/control/catalog/service_status.h"
+#include "core/control/common/context.h"
+#include "core/control/endpoints/checklist.h"
+#include "core/control/endpoints/endpoint_set.h"
+#include "core/control/endpoints/lookups_mesh.h"
+#include "core/control/endpoints/queries.h"
+#include "core/control/endpoints/remotes.h"
+#include "core/wire/frame.h"
+#include "lib/base/ascii.h"
+
+#include <stdlib.h>
+
+void lookups_deinit(struct lookups *l)
+{
+    lookup_changes_deinit(&l->changes);
+}
+
+uint64_t lookups_promise(struct lookups *l, const struct incoming *in)
+{
+    if (!l->changes.on || !(in->envelope->flags & FRAME_READS))
+        return 0;
+    l->promised = true;
+    return l->number + 1;
+}
+
+void lookups_begin(struct endpoint_set *ep, struct context *c, const struct turn *t,
+                   kith_time at_us)
+{
+    struct lookups *l = &ep->lookups;
+    const struct member *m;
+    const struct content *n;
+
+    l->anew = true;
+    l->whole = false;
+    l->after_us = at_us;
+    NAMES_FOREACH(n, &c->catalog)
+    lookup_changes_service(&l->changes, content_key(n));
+    queries_touch_all(&l->changes, t);
+    flag_rows_touch_all(&l->changes, t->state);
+    remotes_touch_all(&l->changes, t);
+    registrations_touch_all(ep);
+    for (m = members_first(c->catalog.members); m; m = members_next(c->catalog.members, m))
+        lookup_changes_member(&l->changes, &m->id);
+}
+
+/* Own host first, then in order of slot, as every peer lists them. */
+static uint32_t distance_us(const struct context *c, const struct ulid *node)
+{
+    return ulid_equal(node, &c->self) ? 0 : LOOKUP_FAR;
+}
+
+static struct lookup_endpoint at_node(const struct context *c, const struct ulid *node)
+{
+    return (struct lookup_endpoint){
+        .node = *node,
+        .node_name = node_name(&c->catalog, node),
+        .weight = LOOKUP_WEIGHT,
+        .distance_us = distance_us(c, node),
+    };
+}
+
+/* It is as bad as its host. */
+static void shade(const struct endpoint_set *ep, struct lookup_endpoint *e)
+{
+    enum endpoint_health host = registrations_host_health(ep, &e->node);
+
+    if (host <= e->health)
+        return;
+    e->by_host = true;
+    e->own = e->health;
+    e->health = host;
+}
+
+/* One for each port, and one if there is none. Returns how many. */
+static uint32_t add_ports(const struct lookup_endpoint *one, const struct bound_port *ports,
+                          uint32_t ports_n, struct lookup_endpoint *list)
+{
+    list[0] = *one;
+    for (uint32_t k = 0; k < ports_n; k++) {
+        list[k] = *one;
+        list[k].port_name = ports[k].name;
+        list[k].port = ports[k].port;
+    }
+    return ports_n ? ports_n : 1;
+}
+
+/* What has it in hand can tell it from one that lost its lease. */
+static void add_fence(struct lookup_endpoint *one, const struct service_spec *spec, uint64_t fence,
+                      struct arena *mem)
+{
+    struct pair *meta = arena_array(mem, spec->meta_n + 1, sizeof(*meta));
+
+    for (uint32_t k = 0; k < spec->meta_n; k++)
+        meta[k] = spec->meta[k];
+    meta[spec->meta_n] =
+        (struct pair){.key = bytes_str(LOOKUP_META_FENCE),
+                      .value = bytes_str(arena_printf(mem, "%llu", (unsigned long long)fence))};
+    one->own_tags = true;
+    one->tags = spec->tags;
+    one->tags_n = spec->tags_n;
+    one->meta = meta;
+    one->meta_n = spec->meta_n + 1;
+}
+
+/* Other hosts hear of a change of its health sooner or later than this host's HAProxy does. */
+static bool is_in_transition(const struct context *c, const struct instance *i)
+{
+    return ulid_equal(instance_node(i), &c->self) &&
+           (i->state == INSTANCE_STATE_STARTING || i->lingers ||
+            (i->state == INSTANCE_STATE_RUNNING && i->yields));
+}
+
+static uint32_t add_instance(const struct endpoint_set *ep, const struct context *c,
+                             const struct instance *i, struct lookup_endpoint *list,
+                             struct arena *mem)
+{
+    struct lookup_endpoint one = at_node(c, instance_node(i));
+    const struct instance_row *says = instance_says(i, mem);
+
+    one.instance = *instance_id(i);
+    one.version = *instance_spec(i);
+    one.tunneled = says->network.address != 0;
+    one.in_transition = is_in_transition(c, i);
+    one.addr = says->addr;
+    if (says->fence && service_spec(&c->catalog, i->service))
+        add_fence(&one, service_spec(&c->catalog, i->service), says->fence, mem);
+    if (!instance_healthy(&c->catalog, i) && !instance_may_answer(&c->catalog, i)) {
+        one.health = ENDPOINT_HEALTH_CRITICAL;
+        one.output = says->reason;
+    }
+    shade(ep, &one);
+    maintenance_shade(ep, &one, mem);
+    return add_ports(&one, says->ports, says->ports_n, list);
+}
+
+static uint32_t weight_of(const struct registration_row *says)
+{
+    struct bytes text = registration_meta(says, LOOKUP_META_WEIGHTS);
+    uint32_t numbers[2] = {0};
+    unsigned at = 0;
+
+    for (size_t i = 0; i < text.len; i++) {
+        if (text.data[i] == ' ' && at == 0)
+            at++;
+        else if (ascii_is_digit(text.data[i]) && numbers[at] <= UINT16_MAX)
+            numbers[at] = 10 * numbers[at] + (uint32_t)(text.data[i] - '0');
+    }
+    return !text.len ? LOOKUP_WEIGHT : numbers[says->health == ENDPOINT_HEALTH_WARNING];
+}
+
+/* Of what is run only its kind is told: headers are secrets, at times. */
+static void hide_plans(struct checklist *checks, struct arena *mem)
+{
+    for (uint32_t i = 0; i < checks->n; i++) {
+        if (!checks->items[i].plan)
+            continue;
+        struct check_plan *kind = arena_alloc(mem, sizeof(*kind));
+
+        kind->kind = checks->items[i].plan->kind;
+        checks->items[i].plan = kind;
+    }
+}
+
+static uint32_t add_registration(const struct endpoint_set *ep, const struct context *c,
+                                 const struct registration *r, struct lookup_endpoint *list,
+                                 struct arena *mem)
+{
+    struct lookup_endpoint one = at_node(c, registration_node(r));
+    const struct registration_row *says = registration_says(r, mem);
+
+    one.instance = *registration_id(r);
+    one.addr = says->addr;
+    one.own_tags = true;
+    one.tags = says->tags;
+    one.tags_n = says->tags_n;
+    one.meta = says->meta;
+    one.meta_n = says->meta_n;
+    one.health = says->health;
+    one.weight = weight_of(says);
+    one.registration = says->name;
+    one.ttl_ms = says->ttl_ms;
+    one.output = says->output;
+    if (!checklist_is_plain(says) || maintenance_of(ep, &one.node, &one.instance)) {
+        struct checklist checks = checklist_of(says, mem);
+
+        hide_plans(&checks, mem);
+        one.checks = checks.items;
+        one.checks_n = checks.n;
+    }
+    if (!registration_is_foreign(says))
+        shade(ep, &one);
+    maintenance_shade(ep, &one, mem);
+    return add_ports(&one, says->ports, says->ports_n, list);
+}
+
+struct near { /* an endpoint and where it stood: sorting keeps that order among equals */
+    uint32_t distance_us, number;
+};
+
+static int compare_near(const void *a, const void *b)
+{
+    const struct near *x = a, *y = b;
+
+    if (x->distance_us != y->distance_us)
+        return x->distance_us < y->distance_us ? -1 : 1;
+    return x->number < y->number ? -1 : x->number > y->number;
+}
+
+static const struct lookup_endpoint *near_first(const struct lookup_endpoint *list, uint32_t count,
+                                                struct arena *mem)
+{
+    uint32_t in_order = 1;
+
+    while (in_order < count && list[in_order - 1].distance_us <= list[in_order].distance_us)
+        in_order++;
+    if (in_order >= count)
+        return list;
+    struct near *order = arena_array(mem, count, sizeof(*order));
+    struct lookup_endpoint *sorted = arena_array(mem, count, sizeof(*sorted));
+
+    for (uint32_t k = 0; k < count; k++)
+        order[k] = (struct near){.distance_us = list[k].distance_us, .number = k};
+    qsort(order, count, sizeof(*order), compare_near);
+    for (uint32_t k = 0; k < count; k++)
+        sorted[k] = list[order[k].number];
+    return sorted;
+}
+
+static uint32_t entries_of(uint32_t ports_n)
+{
+    return ports_n ? ports_n : 1;
+}
+
+/* At most so many endpoints are to be reported. */
+static size_t endpoints_max(const struct service *s, struct registrations_walk registered)
+{
+    const struct registration *r;
+    struct instance *i;
+    size_t max = 0;
+
+    registered.unsure = true;
+    while ((r = registrations_next(&registered)) != NULL)
+        max += entries_of(r->ports_n);
+    if (!s)
+        return max;
+    INSTANCES_FOREACH (i, service_instances(s))
+        max += entries_of(i->ports_n);
+    return max;
+}
+
+static bool is_failing(const struct lookup_endpoint *e)
+{
+    return e->health == ENDPOINT_HEALTH_CRITICAL;
+}
+
+/* Two lists of one; the order in both is kept. The good ones stay in `list`: mostly all are. */
+static void split(struct lookup_service *ret, struct lookup_endpoint *list, uint32_t count,
+                  struct arena *mem)
+{
+    struct lookup_endpoint *failing = NULL;
+
+    for (uint32_t k = 0; k < count; k++) {
+        if (!is_failing(&list[k])) {
+            list[ret->endpoints_n++] = list[k];
+            continue;
+        }
+        if (!failing)
+            failing = arena_array(mem, count - k, sizeof(*failing));
+        failing[ret->failing_n++] = list[k];
+    }
+    ret->endpoints = near_first(list, ret->endpoints_n, mem);
+    ret->failing = failing;
+}
+
+/* What Kith started, if it knows the service, and what was registered under its name. `unsure`: also what was on a host
+ * that was lost a moment ago. Returns how many. */
+static uint32_t list_all(const struct endpoint_set *ep, const struct context *c,
+                         const struct service *s, struct registrations_walk registered, bool unsure,
+                         struct lookup_endpoint *list, struct arena *mem)
+{
+    const struct registration *r;
+    struct instance *i;
+    uint32_t count = 0;
+
+    registered.unsure = unsure;
+    INSTANCES_FOREACH (i, service_instances(s)) {
+        if (instance_healthy(&c->catalog, i) || instance_runs(&c->catalog, i) ||
+            (unsure && instance_may_answer(&c->catalog, i)))
+            count += add_instance(ep, c, i, list + count, mem);
+    }
+    while ((r = registrations_next(&registered)) != NULL)
+        count += add_registration(ep, c, r, list + count, mem);
+    return count;
+}
+
+static bool any_good(const struct lookup_endpoint *list, uint32_t count)
+{
+    uint32_t k = 0;
+
+    while (k < count && is_failing(&list[k]))
+        k++;
+    return k < count;
+}
+
+/* The service's own address stands in its meta, where DNS finds it. */
+static void add_mesh(struct lookup_service *ret, struct bytes address, struct arena *mem)
+{
+    struct pair *meta = arena_array(mem, ret->meta_n + 1, sizeof(*meta));
+
+    for (uint32_t k = 0; k < ret->meta_n; k++)
+        meta[k] = ret->meta[k];
+    meta[ret->meta_n++] = (struct pair){bytes_str(LOOKUP_META_MESH), address};
+    ret->meta = meta;
+}
+
+static void fill(const struct endpoint_set *ep, const struct context *c, const struct service *s,
+                 struct lookup_service *ret, struct arena *mem)
+{
+    struct registrations_walk registered = registrations_of(ep, c, ret->name);
+    struct lookup_endpoint *list = arena_array(mem, endpoints_max(s, registered), sizeof(*list));
+    const struct service_spec *spec = s ? service_spec(&c->catalog, s) : NULL;
+    uint32_t count = list_all(ep, c, s, registered, /* unsure= */ false, list, mem);
+
+    /* Its host may be gone, or its daemon alone: until that is known the last one is better than none. */
+    if (!any_good(list, count))
+        count = list_all(ep, c, s, registered, /* unsure= */ true, list, mem);
+    if (spec) {
+        ret->tags = spec->tags;
+        ret->tags_n = spec->tags_n;
+        ret->meta = spec->meta;
+        ret->meta_n = spec->meta_n;
+    }
+    if (spec && spec->mesh.kind != MESH_KIND_NONE)
+        add_mesh(ret, mesh_address_of(c->mesh, ret->name, mem), mem);
+    ret->gone = !s && count == 0;
+    split(ret, list, count, mem);
+}
+
+bool lookups_find(const struct endpoint_set *ep, const struct context *c, struct bytes name,
+                  struct lookup_service *ret, struct arena *mem)
+{
+    *ret = (struct lookup_service){.space = bytes_str(LOOKUPS_SPACE), .name = name};
+    fill(ep, c, catalog_find(&c->catalog, name), ret, mem);
+    return !ret->gone;
+}
+
+/* A host that is no member; or none any more, whatever it was. */
+static struct lookup_member about_other(const struct endpoint_set *ep, const struct context *c,
+                                        const struct ulid *id, struct arena *mem)
+{
+    const struct registration_row *row = registrations_elsewhere(ep, c, id, mem);
+
+    if (!row || ulid_is_zero(id))
+        return (struct lookup_member){.id = *id};
+    struct pair *tags = arena_array(mem, row->meta_n, sizeof(*tags));
+    uint32_t tags_n = 0;
+
+    for (uint32_t i = 0; i < row->meta_n; i++) {
+        if (!bytes_equal_str(row->meta[i].key, LOOKUP_META_HOST) &&
+            !bytes_equal_str(row->meta[i].key, LOOKUP_META_ADDRESS))
+            tags[tags_n++] = row->meta[i];
+    }
+    return (struct lookup_member){.id = *id,
+                                  .tags = tags,
+                                  .tags_n = tags_n,
+                                  .foreign = true,
+                                  .state = MEMBER_STATE_ALIVE,
+                                  .name = registration_meta(row, LOOKUP_META_HOST),
+                                  .host = registration_meta(row, LOOKUP_META_ADDRESS)};
+}
+
+static struct lookup_member about_member(const struct endpoint_set *ep, const struct context *c,
+                                         const struct ulid *id, struct arena *mem)
+{
+    const struct registration_row *host = registrations_host(ep, id, mem);
+    const struct member *m = members_get(c->catalog.members, id);
+    struct lookup_member about = {.id = *id};
+
+    if (!m)
+        return about_other(ep, c, id, mem);
+    if (m->forgotten || !m->row)
+        return about;
+    about.state = m->state;
+    about.restarting = node_restarts(&c->catalog, id);
+    about.incarnation = m->incarnation;
+    about.name = m->row->name;
+    about.host = m->row->host;
+    about.version = m->row->version;
+    about.tags = m->row->tags;
+    about.tags_n = m->row->tags_n;
+    if (host) {
+        struct checklist checks = checklist_of(host, mem);
+
+        hide_plans(&checks, mem);
+        about.checks = checks.items;
+        about.checks_n = checks.n;
+    }
+    maintenance_shade_member(ep, &about, mem);
+    return about;
+}
+
+/* The first LOOKUPS_BATCH services. Their names stay where they are until the effect is out. True: there are more. */
+static bool take_services(struct endpoint_set *ep, struct context *c, const struct turn *t,
+                          struct effect_lookup *e, struct arena *mem)
+{
+    struct lookup_service *list = arena_array(mem, LOOKUPS_BATCH, sizeof(*list));
+    struct changed_name *n;
+
+    e->services = list;
+    TREE_FOREACH (n, changed_names, &ep->lookups.changes.names) {
+        const struct service *s = catalog_find(&c->catalog, n->name);
+
+        if (e->services_n == LOOKUPS_BATCH)
+            return true;
+        list[e->services_n] =
+            (struct lookup_service){.space = bytes_str(LOOKUPS_SPACE), .name = n->name};
+        if (queries_has(n->name))
+            queries_fill(t, &list[e->services_n], mem);
+        else if (flag_rows_has(n->name))
+            flag_rows_fill(t->state, node_name(&c->catalog, &c->self), &list[e->services_n], mem);
+        else if (!remotes_fill(t, &list[e->services_n], mem)) {
+            fill(ep, c, s, &list[e->services_n], mem);
+            failover_fill(ep, c, t, &list[e->services_n], mem);
+        }
+        e->services_n++;
+    }
+    return false;
+}
+
+static void take_members(struct endpoint_set *ep, struct context *c, struct effect_lookup *e,
+                         struct arena *mem)
+{
+    struct changed_member *m, *next;
+
+    if (TREE_EMPTY(&ep->lookups.changes.members))
+        return;
+    struct lookup_member *list = arena_array(mem, LOOKUPS_BATCH, sizeof(*list));
+
+    e->members = list;
+    TREE_FOREACH_SAFE(m, changed_members, &ep->lookups.changes.members, next)
+    {
+        if (e->members_n == LOOKUPS_BATCH)
+            break;
+        list[e->members_n++] = about_member(ep, c, &m->id, mem);
+        lookup_changes_drop_member(&ep->lookups.changes, m);
+    }
+}
+
+void lookups_tell(struct endpoint_set *ep, struct context *c, struct turn *t)
+{
+    struct lookups *l = &ep->lookups;
+    struct effect effect = {.kind = EFFECT_LOOKUP};
+    struct arena mem = {0};
+
+    if (!l->changes.on || t->now_us < lookups_deadline(l))
+        return;
+    bool more = take_services(ep, c, t, &effect.lookup, &mem);
+
+    take_members(ep, c, &effect.lookup, &mem);
+    effect.lookup.mesh_used = l->mesh_used;
+    if (l->mesh_used)
+        lookups_fill_mesh(ep, c, t, &effect.lookup, &mem);
+    effect.lookup.anew = l->anew;
+    bool all = !more && TREE_EMPTY(&l->changes.members);
+    effect.lookup.whole = !l->whole && all;
+    if (all && l->promised) {
+        l->number++;
+        l->promised = false;
+    }
+    effect.lookup.number = l->number;
+    effects_add(t->out, &effect);
+    l->changes.round++;
+    for (uint32_t k = 0; k < effect.lookup.services_n; k++)
+        lookup_changes_drop_name(&l->changes, TREE_FIRST(changed_names, &l->changes.names));
+    l->anew = false;
+    l->flood = l->whole && (l->flood || more);
+    l->whole = l->whole || all;
+    if (all) {
+        l->after_us = t->now_us + (l->flood ? LOOKUPS_FLOOD : LOOKUPS_GATHER);
+        l->flood = false;
+    }
+    arena_deinit(&mem);
+}
+
+kith_time lookups_deadline(const struct lookups *l)
+{
+    if (l->changes.on && l->whole && l->promised)
+        return 0;
+    return l->changes.on && (!l->whole || !lookup_changes_empty(&l->changes)) ? l->after_us
+                                                                              : KITH_NEVER;
+}

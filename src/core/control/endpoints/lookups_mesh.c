@@ -1,0 +1,115 @@
+#include "core/control/endpoints/lookups_mesh.h"
+
+#include "core/control/catalog/catalog.h"
+#include "core/control/catalog/service_status.h"
+#include "core/control/common/context.h"
+#include "core/control/endpoints/endpoint_set.h"
+#include "core/control/endpoints/mesh_canaries.h"
+#include "core/control/endpoints/relayed.h"
+#include "core/control/services/values.h"
+#include "core/wire/ingress_names.h"
+
+/* ---- allowed callers ---- */
+
+/*
+ * Applies `allow:` without an outage. A permitted caller is identified by its own address, which it gets when it
+ * starts. So when a list of callers takes effect, all callers stay permitted until the listed ones have restarted with
+ * their addresses.
+ */
+
+static bool is_behind(const struct catalog *c, const struct service *caller)
+{
+    const struct service_spec *spec = service_spec(c, caller);
+    struct instance *i;
+    bool behind = false;
+
+    if (!spec || spec->on_change == ON_CHANGE_IGNORE || !spec_uses(spec, "mesh"))
+        return false;
+    uint64_t values = values_hash(c, spec);
+
+    INSTANCES_FOREACH (i, service_instances(caller)) {
+        struct arena mem = {0};
+
+        behind = behind || (instance_runs(c, i) && instance_says(i, &mem)->values_hash != values);
+        arena_deinit(&mem);
+    }
+    return behind;
+}
+
+/* Some instance of a caller that may runs with what held before, and is going to restart. */
+static bool allowing_waits(const struct catalog *c, const struct service_spec *spec)
+{
+    bool waits = false;
+
+    for (uint32_t i = 0; i < spec->mesh.allow_n && !waits; i++) {
+        const struct service *caller = catalog_find(c, spec->mesh.allow[i]);
+
+        waits = caller && is_behind(c, caller);
+    }
+    return waits;
+}
+
+/* ---- lookups ---- */
+
+static void drop_lost_names(struct mesh_spec *spec, const struct catalog *c,
+                            const struct service *s, struct arena *mem)
+{
+    uint32_t count = ingress_names_count(spec), kept = 0;
+    struct ingress_name *names = arena_array(mem, count, sizeof(*names));
+
+    for (uint32_t k = 0; k < count; k++) {
+        if (!ingress_claims_winner(c, s, k))
+            names[kept++] = ingress_names_get(spec, k);
+    }
+    ingress_names_set(spec, names, kept);
+}
+
+void lookups_fill_mesh(struct endpoint_set *ep, const struct context *c, const struct turn *t,
+                       struct effect_lookup *e, struct arena *mem)
+{
+    struct lookup_mesh *list = arena_array(mem, e->services_n, sizeof(*list));
+
+    e->mesh = list;
+    for (uint32_t k = 0; k < e->services_n; k++) {
+        struct bytes name = e->services[k].name;
+        const struct service *s = catalog_find(&c->catalog, name);
+        const struct service_spec *spec = s ? service_spec(&c->catalog, s) : NULL;
+
+        if (!spec || spec->mesh.kind == MESH_KIND_NONE) {
+            e->mesh_n += relayed_mesh(ep, c, t, &e->services[k], &list[e->mesh_n], mem);
+            continue;
+        }
+        struct lookup_mesh *m = &list[e->mesh_n++];
+        *m = (struct lookup_mesh){.service = name,
+                                  .address = mesh_address_of(c->mesh, name, mem),
+                                  .spec = spec->mesh,
+                                  .version = s->row.spec,
+                                  .held = spec->scale.max && !spec->scale.min};
+        if (spec->scale.max && spec->scale.by != SCALE_BY_CPU)
+            m->at_once = spec->scale.at_once ? spec->scale.at_once : 1;
+        drop_lost_names(&m->spec, &c->catalog, s, mem);
+        relayed_fallback(ep, c, t, spec, m, mem);
+        m->callers = mesh_callers(c->mesh, spec, &m->callers_n, mem);
+        mesh_canaries_fill(m, t->state, s, spec, mem);
+        if (allowing_waits(&c->catalog, spec)) {
+            m->spec.allow_n = 0;
+            ep->lookups.mesh_open = true;
+        }
+    }
+}
+
+void lookups_close_mesh(struct lookups *l, const struct catalog *c)
+{
+    const struct service *s;
+
+    if (!l->mesh_open)
+        return;
+    l->mesh_open = false;
+    SERVICES_FOREACH(s, c)
+    {
+        const struct service_spec *spec = service_spec(c, s);
+
+        if (spec && spec->mesh.allow_n)
+            lookup_changes_service(&l->changes, s->row.name);
+    }
+}

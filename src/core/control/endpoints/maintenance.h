@@ -1,0 +1,51 @@
+#ifndef KITH_CONTROL_MAINTENANCE_H
+#define KITH_CONTROL_MAINTENANCE_H
+/*
+ * Maintenance mode, as in Consul: an instance, a registration or a whole host keeps running but is temporarily not
+ * used. A mark is an own row of the responsible host (table maintenance), durable and replicated. Every host shows a
+ * marked object as critical, so lookups omit it. A mark never starts, stops or places anything. What a registrant
+ * reports in the meantime applies again once the mark is removed.
+ *
+ * A mark is deleted with its object. A host has at most MAINTENANCE_MAX marks.
+ */
+#include "core/state/turn.h"
+#include "lib/base/tree.h"
+
+#define MAINTENANCE_MAX 1024u
+
+struct context;
+struct endpoint_set;
+struct lookup_endpoint;
+struct lookup_member;
+struct maintenance_mark;
+struct row;
+
+TREE_HEAD(maintenance_tree, maintenance_mark);
+
+struct maintenance { /* a zeroed one is valid and empty */
+    struct maintenance_tree marks;
+    uint32_t here; /* of this peer */
+};
+
+void maintenance_deinit(struct maintenance *m);
+
+/* A row of table maintenance changed, or is there at start. */
+void maintenance_row(struct endpoint_set *ep, struct context *c, const struct row *row);
+
+/* Why this is not to be used, or its host; NULL: it may be. Borrowed until a row changes. */
+const struct bytes *maintenance_of(const struct endpoint_set *ep, const struct ulid *node,
+                                   const struct ulid *id);
+/* Calls the endpoint critical if it is marked. */
+void maintenance_shade(const struct endpoint_set *ep, struct lookup_endpoint *e, struct arena *mem);
+/* Adds a critical check to a host that is marked as a whole. */
+void maintenance_shade_member(const struct endpoint_set *ep, struct lookup_member *m,
+                              struct arena *mem);
+
+/* Ends this peer's marks on what is gone. */
+void maintenance_settle(struct endpoint_set *ep, struct context *c, struct turn *t);
+
+/* Message `maintain`. */
+void maintenance_answer(struct endpoint_set *ep, struct context *c, struct turn *t,
+                        const struct incoming *in);
+
+#endif

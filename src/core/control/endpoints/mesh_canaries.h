@@ -1,0 +1,32 @@
+#ifndef KITH_CONTROL_MESH_CANARIES_H
+#define KITH_CONTROL_MESH_CANARIES_H
+/*
+ * Canaries of services (`traffic:`) across the cluster. Each host's mesh evaluates the requests that pass through it
+ * (core/mesh/canaries.h), and writes its verdict to a row of table trial, which all other hosts follow:
+ *
+ *   bad    the canary gets no more requests, on any host
+ *   good   with `promote:` its percentage doubles after each healthy period, up to 100
+ *
+ * A row belongs to one `traffic:` setting: applying another one starts a new canary.
+ */
+#include "core/control/catalog/lookup_changes.h"
+#include "core/control/common/context.h"
+
+#define MESH_CANARIES_ALL 1000000u /* millionths: all requests */
+
+/* The row about the present trials of a service; false: nothing was found out. */
+bool mesh_canaries_get(const struct state *state, const struct service *s,
+                       const struct service_spec *spec, struct trial_row *ret, struct arena *mem);
+
+/* The canaries as the mesh receives them. In mem. */
+void mesh_canaries_fill(struct lookup_mesh *ret, const struct state *state, const struct service *s,
+                        const struct service_spec *spec, struct arena *mem);
+
+/* How the mesh of this host does; once a second while something changes, and once a second anyway. */
+void mesh_canaries_look(struct context *c, struct turn *t, const struct mesh_status *status);
+
+/* A row of table trial changed. */
+void mesh_canaries_row(struct lookup_changes *l, const struct context *c, struct turn *t,
+                       const struct row *row);
+
+#endif

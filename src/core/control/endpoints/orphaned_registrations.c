@@ -1,0 +1,68 @@
+#include "core/control/endpoints/orphaned_registrations.h"
+
+/* 0: it cannot be asked. */
+static uint16_t port_of(const struct member *host, const struct registration *r)
+{
+    struct arena mem = {0};
+    const struct registration_row *says = registration_says(r, &mem);
+    bool here = host->row && bytes_equal(says->addr, host->row->host);
+    uint16_t port = here && says->ports_n ? says->ports[0].port : 0;
+
+    arena_deinit(&mem);
+    return port;
+}
+
+/* Dead, and not by its own word: what restarts is asked as a whole (lost.h). */
+static const struct member *find_dead(const struct context *c, const struct ulid *node)
+{
+    const struct member *m = members_get(c->catalog.members, node);
+
+    return m && m->state == MEMBER_STATE_DEAD && !m->forgotten && !m->restarting ? m : NULL;
+}
+
+static void ask(struct endpoint_set *ep, const struct member *m, struct lost *lost,
+                kith_time lost_us, struct turn *t)
+{
+    const struct registration *r = registrations_first(ep, &m->id);
+    kith_time ignored_us = KITH_NEVER; /* all are asked together */
+
+    for (; r; r = registrations_after(ep, r)) {
+        uint16_t port = port_of(m, r);
+
+        if (port && (t->now_us < lost_us + BEREFT_TIMEOUT || lost_accepts(lost, &m->id, port)))
+            (void)lost_ask(lost, t, m, m->row->host, port, &ignored_us);
+    }
+}
+
+void bereft_settle(struct endpoint_set *ep, const struct context *c, struct lost *lost,
+                   struct turn *t, kith_time *at_us)
+{
+    kith_time every_us = (kith_time)members_alive(c->catalog.members) * BEREFT_EVERY / 10;
+    bool any = false;
+
+    if (every_us < BEREFT_EVERY)
+        every_us = BEREFT_EVERY;
+    for (size_t k = 0; k < lost->hosts_n; k++) {
+        const struct member *m = find_dead(c, &lost->hosts[k].id);
+
+        if (!m || !registrations_first(ep, &m->id))
+            continue;
+        any = true;
+        if (t->now_us >= ep->bereft_us)
+            ask(ep, m, lost, lost->hosts[k].lost_us, t);
+    }
+    if (t->now_us >= ep->bereft_us)
+        ep->bereft_us = t->now_us + kith_time_min(every_us, BEREFT_EVERY_MAX);
+    if (any)
+        *at_us = kith_time_min(*at_us, ep->bereft_us);
+}
+
+bool bereft_answers(const struct context *c, const struct registration *r, bool unsure)
+{
+    const struct ulid *node = registration_node(r);
+    const struct member *m = find_dead(c, node);
+    uint16_t port = m ? port_of(m, r) : 0;
+
+    return port && (lost_accepts(c->catalog.lost, node, port) ||
+                    (unsure && lost_is_fresh(c->catalog.lost, node)));
+}

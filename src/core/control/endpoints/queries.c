@@ -1,0 +1,273 @@
+#include "core/control/endpoints/queries.h"
+
+#include "core/control/common/context.h"
+#include "core/control/endpoints/endpoint_set.h"
+#include "core/wire/wire.h"
+
+#include <string.h>
+
+#define PREFIX "query/"
+
+static struct bytes key_of_name(struct bytes name, struct arena *mem)
+{
+    char *key = arena_printf(mem, PREFIX BYTES_FMT, BYTES_ARG(name));
+
+    for (char *c = key; *c; c++)
+        *c = (char)(*c >= 'A' && *c <= 'Z' ? *c - 'A' + 'a' : *c);
+    return bytes_str(key);
+}
+
+static struct bytes key_of(const struct prepared_query *q, struct arena *mem)
+{
+    if (q->name.len || q->template)
+        return key_of_name(q->name, mem);
+    return bytes_str(arena_printf(mem, PREFIX "/%s", ulid_text(&q->id).s));
+}
+
+static bool read_row(const struct row *row, struct prepared_query *ret, struct arena *mem)
+{
+    struct wire_error err;
+
+    return row && prepared_query_decode(ret, arena_bytes(mem, row->value), mem, &err) == 0;
+}
+
+/* ---- finding ---- */
+
+static const struct row *next_row(const struct turn *t, const struct row *row)
+{
+    struct bytes prefix = bytes_str(PREFIX);
+
+    return row ? state_next(t->state, row, prefix)
+               : state_first(t->state, TABLE_ID_CLUSTER, prefix);
+}
+
+static bool find_by_id(const struct turn *t, const struct ulid *id, struct prepared_query *ret,
+                       struct arena *mem)
+{
+    for (const struct row *row = next_row(t, NULL); row; row = next_row(t, row)) {
+        if (read_row(row, ret, mem) && ulid_equal(&ret->id, id))
+            return true;
+    }
+    return false;
+}
+
+struct bytes queries_name(const struct turn *t, const struct ulid *id, struct arena *mem)
+{
+    struct prepared_query q;
+
+    return find_by_id(t, id, &q, mem) ? q.name : (struct bytes){0};
+}
+
+/* Itself; else the template whose name is the longest beginning. */
+static bool find_by_name(const struct turn *t, struct bytes name, struct prepared_query *ret,
+                         struct arena *mem)
+{
+    struct bytes key = key_of_name(name, mem);
+    size_t shortest = strlen(PREFIX);
+
+    for (size_t len = key.len; len >= shortest; len--) {
+        struct bytes part = bytes_of(key.data, len);
+
+        if (len <= STATE_KEY_MAX &&
+            read_row(state_get(t->state, TABLE_ID_CLUSTER, part), ret, mem) &&
+            (len == key.len || ret->template))
+            return true;
+    }
+    return false;
+}
+
+/* ---- told to readers ---- */
+
+/* By the name that it has there; one without a name is found by nobody. */
+static void touch(struct lookup_changes *l, struct bytes key)
+{
+    size_t len = key.len - strlen(PREFIX);
+    struct buf name = {0};
+
+    if (len > PREPARED_QUERY_NAME_MAX || bytes_starts(key, bytes_str(PREFIX "/")))
+        return;
+    buf_str(&name, LOOKUP_QUERY_MARK);
+    buf_append(&name, key.data + strlen(PREFIX), len);
+    lookup_changes_service(l, buf_bytes(&name));
+    buf_deinit(&name);
+}
+
+bool queries_has(struct bytes name)
+{
+    return bytes_starts(name, bytes_str(LOOKUP_QUERY_MARK));
+}
+
+void queries_row(struct lookup_changes *l, const struct row *row)
+{
+    if (bytes_starts(row->key, bytes_str(PREFIX)))
+        touch(l, row->key);
+}
+
+void queries_touch_all(struct lookup_changes *l, const struct turn *t)
+{
+    for (const struct row *row = next_row(t, NULL); row; row = next_row(t, row))
+        touch(l, row->key);
+}
+
+void queries_fill(const struct turn *t, struct lookup_service *ret, struct arena *mem)
+{
+    struct bytes key = key_of_name(bytes_of(ret->name.data + 1, ret->name.len - 1), mem);
+    const struct row *row = state_get(t->state, TABLE_ID_CLUSTER, key);
+    struct pair *says = arena_alloc(mem, sizeof(*says));
+
+    ret->space = bytes_str(LOOKUP_QUERIES);
+    ret->gone = !row;
+    if (!row)
+        return;
+    *says = (struct pair){bytes_str(LOOKUP_QUERIES), arena_bytes(mem, row->value)};
+    ret->meta = says;
+    ret->meta_n = 1;
+}
+
+/* ---- requests ---- */
+
+static void tell(struct context *c, struct turn *t, const struct incoming *in,
+                 const struct prepared_query *q)
+{
+    struct query_list list = {.queries = q, .queries_n = q != NULL};
+    struct ack here = {.kind = ACK_KIND_HERE};
+    struct confirm_rows none = {0};
+    struct buf out = {0};
+
+    query_list_encode(&out, &list);
+    confirm_answer(c, t, in, &here, &none, WIRE_QUERY_LIST, buf_bytes(&out));
+    buf_deinit(&out);
+}
+
+static int drop_row(struct endpoint_set *ep, struct context *c, struct turn *t, struct bytes key)
+{
+    int result = context_delete(c, t, TABLE_ID_CLUSTER, key, /* major= */ 0);
+
+    touch(&ep->lookups.changes, key);
+    return result;
+}
+
+static int put_row(struct endpoint_set *ep, struct context *c, struct turn *t, struct bytes key,
+                   const struct prepared_query *q)
+{
+    struct buf value = {0};
+
+    prepared_query_encode(&value, q);
+    int result = context_put(c, t, TABLE_ID_CLUSTER, key, buf_bytes(&value), /* major= */ 0);
+
+    touch(&ep->lookups.changes, key);
+    buf_deinit(&value);
+    return result;
+}
+
+static bool is_full(const struct turn *t)
+{
+    uint32_t n = 0;
+
+    for (const struct row *row = next_row(t, NULL); row; row = next_row(t, row))
+        n++;
+    return n >= QUERIES_MAX;
+}
+
+static void put(struct endpoint_set *ep, struct context *c, struct turn *t,
+                const struct incoming *in, struct prepared_query *q, struct arena *mem)
+{
+    struct prepared_query was = {0}, other;
+    bool new = ulid_is_zero(&q->id);
+
+    if (bytes_starts(q->name, bytes_str("/"))) { /* that is where those without a name are */
+        turn_fail(t, in, FAIL_CODE_BAD_REQUEST,
+                  "the name of a prepared query must not begin with /");
+        return;
+    }
+    if (!new && !find_by_id(t, &q->id, &was, mem)) {
+        turn_fail(t, in, FAIL_CODE_NOT_FOUND, "there is no prepared query of this ID");
+        return;
+    }
+    if (new)
+        q->id = turn_ulid(t);
+    struct bytes key = key_of(q, mem);
+
+    if (read_row(state_get(t->state, TABLE_ID_CLUSTER, key), &other, mem) &&
+        !ulid_equal(&other.id, &q->id))
+        turn_fail(t, in, FAIL_CODE_REJECTED, "a prepared query named " BYTES_FMT " already exists",
+                  BYTES_ARG(q->name));
+    else if (new &&is_full(t))
+        turn_fail(t, in, FAIL_CODE_REJECTED, "the limit of %u prepared queries is reached",
+                  QUERIES_MAX);
+    else if ((!new && !bytes_equal(key_of(&was, mem), key) &&
+              drop_row(ep, c, t, key_of(&was, mem))) ||
+             put_row(ep, c, t, key, q))
+        turn_fail(t, in, FAIL_CODE_NOT_READY, "this host cannot store the change now");
+    else
+        tell(c, t, in, q);
+}
+
+void queries_put(struct endpoint_set *ep, struct context *c, struct turn *t,
+                 const struct incoming *in)
+{
+    struct arena mem = {0};
+    struct put_query request;
+    struct wire_error err;
+
+    if (put_query_decode(&request, in->payload, &mem, &err))
+        turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
+    else
+        put(ep, c, t, in, &request.query, &mem);
+    arena_deinit(&mem);
+}
+
+void queries_drop(struct endpoint_set *ep, struct context *c, struct turn *t,
+                  const struct incoming *in)
+{
+    struct arena mem = {0};
+    struct drop_query request;
+    struct prepared_query q;
+    struct wire_error err;
+
+    if (drop_query_decode(&request, in->payload, &mem, &err))
+        turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
+    else if (!find_by_id(t, &request.id, &q, &mem))
+        turn_fail(t, in, FAIL_CODE_NOT_FOUND, "there is no prepared query of this ID");
+    else if (drop_row(ep, c, t, key_of(&q, &mem)))
+        turn_fail(t, in, FAIL_CODE_NOT_READY, "this host cannot store the change now");
+    else
+        tell(c, t, in, /* q= */ NULL);
+    arena_deinit(&mem);
+}
+
+static void find_wanted(const struct turn *t, const struct get_queries *request,
+                        struct query_list *ret, struct arena *mem)
+{
+    struct prepared_query *list = arena_array(mem, QUERIES_MAX, sizeof(*list));
+
+    ret->queries = list;
+    if (!ulid_is_zero(&request->id)) {
+        ret->queries_n = find_by_id(t, &request->id, list, mem);
+    } else if (request->name.len) {
+        ret->queries_n = find_by_name(t, request->name, list, mem);
+    } else {
+        for (const struct row *row = next_row(t, NULL); row && ret->queries_n < QUERIES_MAX;
+             row = next_row(t, row))
+            ret->queries_n += read_row(row, &list[ret->queries_n], mem);
+    }
+}
+
+void queries_answer(struct turn *t, const struct incoming *in)
+{
+    struct arena mem = {0};
+    struct get_queries request;
+    struct query_list list = {0};
+    struct wire_error err;
+    struct buf out = {0};
+
+    if (get_queries_decode(&request, in->payload, &mem, &err)) {
+        turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
+    } else {
+        find_wanted(t, &request, &list, &mem);
+        query_list_encode(&out, &list);
+        turn_reply(t, in, WIRE_QUERY_LIST, buf_bytes(&out), /* wait= */ 0);
+    }
+    buf_deinit(&out);
+    arena_deinit(&mem);
+}

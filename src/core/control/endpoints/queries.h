@@ -1,0 +1,42 @@
+#ifndef KITH_CONTROL_QUERIES_H
+#define KITH_CONTROL_QUERIES_H
+/*
+ * Stores prepared queries as rows: handles the requests that create, change and read them, and publishes them to this
+ * host's readers. src/api/query/query.h defines their meaning. They are rows of table cluster, under keys that earlier
+ * versions replicate without understanding them:
+ *
+ *   query/NAME     in lower case, so that of two concurrently created queries with one name the last one wins
+ *   query//ID      a query without a name
+ *
+ * A template is named by what it matches; the catch-all template has the key `query/`. There are at most QUERIES_MAX
+ * queries.
+ */
+#include "core/state/state.h"
+#include "core/state/turn.h"
+#include "core/wire/effect.h"
+
+#define QUERIES_MAX 1024u
+
+struct context;
+struct endpoint_set;
+struct lookup_changes;
+
+/* Messages put_query, drop_query and get_queries. */
+void queries_put(struct endpoint_set *ep, struct context *c, struct turn *t,
+                 const struct incoming *in);
+void queries_drop(struct endpoint_set *ep, struct context *c, struct turn *t,
+                  const struct incoming *in);
+/* The name of the one of this id, in mem; empty: it has none, or there is none. */
+struct bytes queries_name(const struct turn *t, const struct ulid *id, struct arena *mem);
+void queries_answer(struct turn *t, const struct incoming *in);
+
+/* ---- for lookups.h: each is told as a service of the namespace LOOKUP_QUERIES, see core/wire/effect.h ---- */
+
+/* A row of table cluster came; others are passed over. */
+void queries_row(struct lookup_changes *l, const struct row *row);
+void queries_touch_all(struct lookup_changes *l, const struct turn *t);
+/* Whether what is to be told by this name is a query. */
+bool queries_has(struct bytes name);
+void queries_fill(const struct turn *t, struct lookup_service *ret, struct arena *mem);
+
+#endif

@@ -1,0 +1,724 @@
+#include "core/control/endpoints/registrar.h"
+
+#include "core/control/common/context.h"
+#include "core/control/endpoints/checklist.h"
+#include "core/control/endpoints/endpoint_set.h"
+#include "core/state/hash.h"
+#include "core/wire/text.h"
+
+struct refusal {
+    enum fail_code code;
+    const char *why; /* NULL: it can be taken */
+};
+
+/* The same name gives the same id at every start, so that a registrant needs to remember nothing else. */
+struct ulid registrar_id(struct bytes name)
+{
+    struct ulid id;
+    uint64_t half[2] = {hash64_pair(bytes_str("registration 0"), name),
+                        hash64_pair(bytes_str("registration 1"), name)};
+
+    for (unsigned k = 0; k < sizeof(id.b); k++)
+        id.b[k] = (uint8_t)(half[k / 8] >> (8 * (k % 8)));
+    return id;
+}
+
+/* ---- validation of checks ---- */
+
+static struct refusal bad(const char *why)
+{
+    return (struct refusal){FAIL_CODE_BAD_REQUEST, why};
+}
+
+/* "service:ID" of another registration than this: a check of that ID would be taken for its own. */
+static bool is_others(const struct endpoint_set *ep, const struct context *c, const struct ulid *id,
+                      struct bytes check)
+{
+    struct bytes own = bytes_str(CHECKLIST_OWN);
+
+    if (!bytes_starts(check, own))
+        return false;
+    struct ulid other = registrar_id(bytes_of(check.data + own.len, check.len - own.len));
+
+    return !ulid_equal(&other, id) && registrations_find(ep, c, &other);
+}
+
+/* One that can be reported: its ID is one of a kind here. */
+static bool is_taken(const struct endpoint_set *ep, const struct context *c, const struct ulid *id,
+                     struct bytes check)
+{
+    const struct ulid *has = check_ttl_find(ep, check);
+
+    return (has && !ulid_equal(has, id)) || is_others(ep, c, id, check);
+}
+
+static bool is_twice(const struct registration_row *row, uint32_t i)
+{
+    for (uint32_t k = 0; k < i; k++) {
+        if (bytes_equal(row->checks[k].id, row->checks[i].id))
+            return true;
+    }
+    return false;
+}
+
+/* The same of its checks alone; `id`: of the registration. */
+static struct refusal registrar_refuse_checks(const struct endpoint_set *ep,
+                                              const struct context *c, const struct ulid *id,
+                                              const struct registration_row *row, struct arena *mem)
+{
+    for (uint32_t i = 0; i < row->checks_n; i++) {
+        const struct endpoint_check *check = &row->checks[i];
+
+        if (!check->id.len)
+            return bad("a check in a list needs an id");
+        if (check->ttl_ms && check->ttl_ms < REGISTRATION_TTL_MIN_MS)
+            return bad("a TTL must be at least 500 ms");
+        if (is_twice(row, i))
+            return bad("two checks have the same id");
+        if ((check->ttl_ms || check->plan) && is_taken(ep, c, id, check->id))
+            return bad("another registration has a check of that id");
+        const char *why = check->plan ? checkrun_refusal(ep, c, check->plan, row->addr) : NULL;
+
+        if (why)
+            return bad(why);
+    }
+    if (row->keep && !TREE_EMPTY(&ep->roll.ids) &&
+        is_taken(ep, c, id, checklist_own_id(row->name, mem)))
+        return bad("another registration has a check with the id of this one's own check");
+    return (struct refusal){0};
+}
+
+/* ---- registrations ---- */
+
+/* NULL: nothing of that id. Most that come are new: the state, which goes by hashes, knows that sooner than the
+ * list. */
+static struct registration *find_known(const struct endpoint_set *ep, const struct context *c,
+                                       const struct turn *t, const struct ulid *id)
+{
+    struct ulid key[2] = {c->self, *id};
+
+    if (!state_get(t->state, TABLE_ID_REGISTRATION, bytes_of(key, sizeof(key))))
+        return NULL;
+    return registrations_find(ep, c, id);
+}
+
+static void confirm_one(struct context *c, struct confirm_rows *rows, struct turn *t,
+                        const struct ulid *id)
+{
+    struct buf key = registrations_key(c, id);
+
+    confirm_row(rows, t, TABLE_ID_REGISTRATION, buf_bytes(&key));
+    buf_deinit(&key);
+}
+
+static void answer(struct context *c, struct turn *t, const struct incoming *in,
+                   const struct ack *ack, const struct registered *reply)
+{
+    struct confirm_rows rows = {0};
+    struct buf out = {0};
+
+    registered_encode(&out, reply);
+    if (ack->kind != ACK_KIND_HERE)
+        confirm_one(c, &rows, t, &reply->instance);
+    confirm_answer(c, t, in, ack, &rows, WIRE_REGISTERED, buf_bytes(&out));
+    confirm_rows_deinit(&rows);
+    buf_deinit(&out);
+}
+
+static struct bytes say(struct arena *mem, struct bytes service, const char *what,
+                        struct bytes name)
+{
+    if (!service.len)
+        return bytes_str(name.len ? "the host is changed" : "the checks of this host are changed");
+    return wire_text_clip(bytes_str(arena_printf(mem, BYTES_FMT " %s " BYTES_FMT,
+                                                 BYTES_ARG(service), what, BYTES_ARG(name))),
+                          REGISTERED_TEXT_MAX);
+}
+
+static struct refusal registrar_refusal(const struct endpoint_set *ep, const struct context *c,
+                                        const struct turn *t, const struct registration_row *row,
+                                        const struct registration *held, uint32_t more)
+{
+    if (c->leaving || c->halting)
+        return (struct refusal){FAIL_CODE_NOT_READY, "this host is leaving: register with another"};
+    if (ulid_is_zero(&t->post->cluster))
+        return (struct refusal){FAIL_CODE_NOT_READY, "this host has not joined a cluster yet"};
+    if (row->ttl_ms && row->ttl_ms < REGISTRATION_TTL_MIN_MS)
+        return (struct refusal){FAIL_CODE_BAD_REQUEST, "a TTL must be at least 500 ms"};
+    if (!held && ep->registrations.here + more > REGISTRATIONS_MAX)
+        return (struct refusal){FAIL_CODE_BUSY, "this host has reached its limit of registrations"};
+    return (struct refusal){0};
+}
+
+struct bytes registrar_name(const struct registration_row *row, struct arena *mem)
+{
+    struct buf name = {0};
+
+    buf_printf(&name, BYTES_FMT "@" BYTES_FMT, BYTES_ARG(row->service), BYTES_ARG(row->addr));
+    if (row->ports_n)
+        buf_printf(&name, ":%u", row->ports[0].port);
+    struct bytes kept =
+        arena_bytes(mem, wire_text_clip(buf_bytes(&name), REGISTER_ENDPOINT_NAME_MAX));
+
+    buf_deinit(&name);
+    return kept;
+}
+
+static struct registration_row row_of(const struct context *c,
+                                      const struct register_endpoint *request, struct arena *mem)
+{
+    struct registration_row row = {
+        .service = request->service,
+        .name = request->name,
+        .addr = request->addr.len ? request->addr : bytes_str(c->host.reach),
+        .fixed = bytes_equal_str(request->addr, c->host.reach),
+        .ports = request->ports,
+        .ports_n = request->ports_n,
+        .tags = request->tags,
+        .tags_n = request->tags_n,
+        .meta = request->meta,
+        .meta_n = request->meta_n,
+        .ttl_ms = request->ttl_ms,
+        .health = request->health,
+        .keep = request->keep,
+        .reap_ms = request->reap_ms,
+        .checks = request->checks,
+        .checks_n = request->checks_n,
+    };
+
+    if (!row.name.len)
+        row.name = registrar_name(&row, mem);
+    return row;
+}
+
+/* What is to be registered, and what is held of it. */
+struct registrant {
+    struct registration_row row;
+    struct ulid id;
+    struct registration *held; /* NULL: nothing */
+};
+
+/* What was said of its health lasts, where that is asked for; and so do checks that others are added to. The TTLs of
+ * these others begin again. NULL, or why it cannot be. */
+static const char *keep_checks(struct endpoint_set *ep, struct context *c, const struct turn *t,
+                               struct registrant *one, bool add, struct arena *mem)
+{
+    const struct registration_row *was = one->held ? registration_says(one->held, mem) : NULL;
+    struct registration_row *row = &one->row;
+
+    if (!row->checks_n && !(was && (row->keep || add))) /* as nearly all */
+        return NULL;
+    struct checklist list = checklist_of(row, mem), former = {0};
+
+    if (was)
+        former = checklist_of(was, mem);
+    checklist_keep(&list, &former, /* all= */ was && row->keep && was->keep);
+    for (uint32_t i = 0; i < list.n; i++)
+        check_ttl_renew(ep, c, t, &list.items[i]);
+    for (uint32_t i = 0; i < former.n && add; i++) {
+        if (!checklist_find(&list, former.items[i].id) && !checklist_add(&list, &former.items[i]))
+            return CHECKLIST_FULL;
+    }
+    checklist_put(row, &list, mem);
+    return NULL;
+}
+
+/* Reads it, one of so many new ones. Its checks are settled with it. */
+static struct refusal settle(struct endpoint_set *ep, struct context *c, const struct turn *t,
+                             const struct register_endpoint *request, uint32_t more,
+                             struct registrant *ret, struct arena *mem)
+{
+    ret->row = row_of(c, request, mem);
+    ret->id = registrar_id(ret->row.name);
+    ret->held = find_known(ep, c, t, &ret->id);
+    struct refusal no = registrar_refusal(ep, c, t, &ret->row, ret->held, more);
+
+    if (!no.why && !ret->row.service.len && !registration_is_foreign(&ret->row))
+        no =
+            (struct refusal){FAIL_CODE_BAD_REQUEST, "a registration needs the name of its service"};
+    if (!no.why)
+        no = registrar_refuse_checks(ep, c, &ret->id, &ret->row, mem);
+    if (!no.why)
+        no = (struct refusal){FAIL_CODE_BAD_REQUEST, keep_checks(ep, c, t, ret, request->add, mem)};
+    return no;
+}
+
+/* Writes it unless it is held so already; then only its time begins again. What is written is taken in with all other
+ * rows that changed. */
+static int put(struct endpoint_set *ep, struct context *c, struct turn *t, const struct ulid *id,
+               const struct registration_row *row, struct registration *held, bool *ret_changed)
+{
+    struct buf key = registrations_key(c, id), value = {0};
+    int result = 0;
+
+    registration_row_encode(&value, row);
+    const struct row *now =
+        held ? state_get(t->state, TABLE_ID_REGISTRATION, buf_bytes(&key)) : NULL;
+
+    if (now && bytes_equal(now->value, buf_bytes(&value))) {
+        if (!registration_is_lapsed(row))
+            registrations_renew(ep, c, t, held);
+    } else if (value.len > STATE_VALUE_MAX) {
+        result = STATE_BAD;
+    } else {
+        *ret_changed = true;
+        result = state_put(t->state, TABLE_ID_REGISTRATION, buf_bytes(&key), buf_bytes(&value),
+                           /* major= */ 0, /* expires_ms= */ 0);
+    }
+    buf_deinit(&key);
+    buf_deinit(&value);
+    return result;
+}
+
+/* The registration as it is from now on, and the answer: `what` became of it. */
+static void registrar_write(struct endpoint_set *ep, struct context *c, struct turn *t,
+                            const struct incoming *in, const struct ack *ack, const struct ulid *id,
+                            const struct registration_row *row, struct registration *held,
+                            const char *what, struct arena *mem)
+{
+    bool changed = false;
+    int result = put(ep, c, t, id, row, held, &changed);
+
+    if (result == STATE_BAD)
+        turn_fail(t, in, FAIL_CODE_BAD_REQUEST,
+                  "an endpoint may take at most 256 KiB, including its tags and meta");
+    else if (result != 0)
+        turn_fail(t, in, FAIL_CODE_REJECTED, "this host cannot store the change now");
+    else
+        answer(c, t, in, ack,
+               &(struct registered){.instance = *id,
+                                    .name = row->name,
+                                    .told = changed ? lookups_promise(&ep->lookups, in) : 0,
+                                    .text = say(mem, row->service, what, row->name)});
+}
+
+void registrar_register(struct endpoint_set *ep, struct context *c, struct turn *t,
+                        const struct incoming *in)
+{
+    struct arena mem = {0};
+    struct register_endpoint request;
+    struct wire_error err;
+
+    if (register_endpoint_decode(&request, in->payload, &mem, &err)) {
+        turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
+        arena_deinit(&mem);
+        return;
+    }
+    struct registrant one;
+    struct refusal no = settle(ep, c, t, &request, /* more= */ 1, &one, &mem);
+
+    if (no.why)
+        turn_fail(t, in, no.code, "%s", no.why);
+    else
+        registrar_write(ep, c, t, in, &request.ack, &one.id, &one.row, one.held, "is registered as",
+                        &mem);
+    arena_deinit(&mem);
+}
+
+/* One of many. 0, or 1: this one cannot be taken, and the answer says so. */
+static int look_at(struct endpoint_set *ep, struct context *c, struct turn *t,
+                   const struct incoming *in, struct bytes encoded, uint32_t more,
+                   struct registrant *ret, struct arena *mem)
+{
+    struct register_endpoint request;
+    struct wire_error err;
+
+    if (register_endpoint_decode(&request, encoded, mem, &err)) {
+        turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
+        return 1;
+    }
+    struct refusal no = settle(ep, c, t, &request, more, ret, mem);
+
+    if (no.why)
+        turn_fail(t, in, no.code, BYTES_FMT ": %s", BYTES_ARG(ret->row.name), no.why);
+    return no.why != NULL;
+}
+
+static void answer_all(struct endpoint_set *ep, struct context *c, struct turn *t,
+                       const struct incoming *in, const struct ack *ack,
+                       const struct registrant *all, uint32_t n, struct arena *mem)
+{
+    struct registered_info *infos = arena_array(mem, n, sizeof(*infos));
+    struct registered_endpoints reply = {
+        .registered = infos, .registered_n = n, .told = lookups_promise(&ep->lookups, in)};
+    struct confirm_rows rows = {0};
+    struct buf out = {0};
+
+    for (uint32_t i = 0; i < n; i++) {
+        infos[i] = (struct registered_info){
+            .instance = all[i].id,
+            .name = all[i].row.name,
+            .text = say(mem, all[i].row.service, "is registered as", all[i].row.name)};
+        if (ack->kind != ACK_KIND_HERE)
+            confirm_one(c, &rows, t, &all[i].id);
+    }
+    registered_endpoints_encode(&out, &reply);
+    confirm_answer(c, t, in, ack, &rows, WIRE_REGISTERED_ENDPOINTS, buf_bytes(&out));
+    confirm_rows_deinit(&rows);
+    buf_deinit(&out);
+}
+
+static void register_all(struct endpoint_set *ep, struct context *c, struct turn *t,
+                         const struct incoming *in, const struct register_endpoints *request,
+                         struct arena *mem)
+{
+    uint32_t n = request->endpoints_n;
+    struct registrant *all = arena_array(mem, n, sizeof(*all));
+
+    for (uint32_t i = 0; i < n; i++) {
+        if (look_at(ep, c, t, in, request->endpoints[i], n, &all[i], mem))
+            return;
+    }
+    bool changed = false;
+
+    for (uint32_t i = 0; i < n; i++) {
+        if (put(ep, c, t, &all[i].id, &all[i].row, all[i].held, &changed) == 0)
+            continue;
+        turn_fail(t, in, FAIL_CODE_REJECTED,
+                  BYTES_FMT " and the entries after it cannot be registered now",
+                  BYTES_ARG(all[i].row.name));
+        return;
+    }
+    answer_all(ep, c, t, in, &request->ack, all, n, mem);
+}
+
+void registrar_register_all(struct endpoint_set *ep, struct context *c, struct turn *t,
+                            const struct incoming *in)
+{
+    struct arena mem = {0};
+    struct register_endpoints request;
+    struct wire_error err;
+
+    if (register_endpoints_decode(&request, in->payload, &mem, &err))
+        turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
+    else
+        register_all(ep, c, t, in, &request, &mem);
+    arena_deinit(&mem);
+}
+
+/* NULL: this peer answers for none of that name, and the answer says so. */
+static struct registration *registrar_find(struct endpoint_set *ep, struct context *c,
+                                           struct turn *t, const struct incoming *in,
+                                           const struct ulid *id, struct bytes name)
+{
+    struct registration *held = registrations_find(ep, c, id);
+
+    if (!held)
+        turn_fail(t, in, FAIL_CODE_NOT_FOUND,
+                  "nothing is registered with this host as " BYTES_FMT
+                  ": use the host that it was registered with",
+                  BYTES_ARG(name));
+    return held;
+}
+
+/* Ends it, and answers. */
+static void registrar_end(struct endpoint_set *ep, struct context *c, struct turn *t,
+                          const struct incoming *in, const struct ack *ack,
+                          const struct registration *held, struct arena *mem)
+{
+    const struct registration_row *row = registration_says(held, mem);
+    struct registered reply = {.instance = *registration_id(held),
+                               .name = row->name,
+                               .told = lookups_promise(&ep->lookups, in),
+                               .text =
+                                   say(mem, row->service, "is no longer registered as", row->name)};
+
+    if (registrations_end(ep, c, t, &reply.instance) != 0)
+        turn_fail(t, in, FAIL_CODE_REJECTED, "this cannot be deregistered now");
+    else
+        answer(c, t, in, ack, &reply);
+}
+
+void registrar_deregister(struct endpoint_set *ep, struct context *c, struct turn *t,
+                          const struct incoming *in)
+{
+    struct arena mem = {0};
+    struct deregister_endpoint request;
+    struct wire_error err;
+
+    if (deregister_endpoint_decode(&request, in->payload, &mem, &err)) {
+        turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
+        arena_deinit(&mem);
+        return;
+    }
+    struct ulid id = registrar_id(request.name);
+    const struct registration *held = registrar_find(ep, c, t, in, &id, request.name);
+
+    if (held)
+        registrar_end(ep, c, t, in, &request.ack, held, &mem);
+    arena_deinit(&mem);
+}
+
+/* ---- finding a check ---- */
+
+struct wanted { /* of a request, found here */
+    struct ulid id;
+    struct registration *held;
+    struct registration_row row;
+    struct bytes check; /* its ID */
+    struct checklist list;
+};
+
+/* The registration's name in "service:NAME", for a client that names only the check. */
+static struct bytes name_in(struct bytes check)
+{
+    struct bytes own = bytes_str(CHECKLIST_OWN);
+
+    return bytes_starts(check, own) ? bytes_of(check.data + own.len, check.len - own.len)
+                                    : (struct bytes){0};
+}
+
+const struct registration *registrar_meant(const struct endpoint_set *ep, const struct context *c,
+                                           struct bytes name, struct bytes check)
+{
+    const struct ulid *has = name.len ? NULL : check_ttl_find(ep, check);
+    struct ulid id = has ? *has : registrar_id(name.len ? name : name_in(check));
+
+    return registrations_find(ep, c, &id);
+}
+
+static int find(struct endpoint_set *ep, struct context *c, struct turn *t,
+                const struct incoming *in, struct bytes name, struct bytes check,
+                struct wanted *ret, struct arena *mem)
+{
+    const struct ulid *has = name.len ? NULL : check_ttl_find(ep, check);
+
+    if (!name.len && !has && !name_in(check).len) {
+        turn_fail(t, in, FAIL_CODE_NOT_FOUND, "this host has no check " BYTES_FMT,
+                  BYTES_ARG(check));
+        return 1;
+    }
+    ret->id = has ? *has : registrar_id(name.len ? name : name_in(check));
+    ret->held = registrar_find(ep, c, t, in, &ret->id, name.len ? name : check);
+    if (!ret->held)
+        return 1;
+    ret->row = *registration_says(ret->held, mem);
+    ret->check = check.len ? check : checklist_own_id(ret->row.name, mem);
+    ret->list = checklist_of(&ret->row, mem);
+    return 0;
+}
+
+/* ---- results of checks ---- */
+
+/* Its own check is there as soon as somebody says how it does, if it has no other. NULL: the answer is that there is
+ * none. */
+static struct endpoint_check *reported(struct turn *t, const struct incoming *in, struct wanted *w,
+                                       struct arena *mem)
+{
+    struct endpoint_check *check = checklist_find(&w->list, w->check);
+
+    if (!check && !w->list.n && bytes_equal(w->check, checklist_own_id(w->row.name, mem)))
+        check = checklist_add(&w->list, &(struct endpoint_check){.id = w->check});
+    if (!check)
+        turn_fail(t, in, FAIL_CODE_NOT_FOUND, BYTES_FMT " has no check " BYTES_FMT,
+                  BYTES_ARG(w->row.name), BYTES_ARG(w->check));
+    return check;
+}
+
+static void report(struct endpoint_set *ep, struct context *c, struct turn *t,
+                   const struct incoming *in, const struct report_endpoint *request,
+                   struct arena *mem)
+{
+    struct wanted w;
+
+    if (find(ep, c, t, in, request->name, request->check, &w, mem))
+        return;
+    struct endpoint_check *check = reported(t, in, &w, mem);
+
+    if (!check)
+        return;
+    if (check->plan) {
+        turn_fail(t, in, FAIL_CODE_BAD_REQUEST,
+                  BYTES_FMT " has no TTL: this host runs the check itself", BYTES_ARG(check->id));
+        return;
+    }
+    check->health = request->health;
+    check->output = request->output;
+    check_ttl_renew(ep, c, t, check);
+    checklist_put(&w.row, &w.list, mem);
+    registrar_write(ep, c, t, in, &request->ack, &w.id, &w.row, w.held,
+                    endpoint_health_name(request->health), mem);
+}
+
+void registrar_report(struct endpoint_set *ep, struct context *c, struct turn *t,
+                      const struct incoming *in)
+{
+    struct arena mem = {0};
+    struct report_endpoint request;
+    struct wire_error err;
+
+    if (report_endpoint_decode(&request, in->payload, &mem, &err))
+        turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
+    else
+        report(ep, c, t, in, &request, &mem);
+    arena_deinit(&mem);
+}
+
+/* ---- adding and removing checks ---- */
+
+/* The check in the list; what was reported of the former one of that ID lasts. False: there is no room. */
+static bool put_check(struct wanted *w, const struct check_endpoint *request)
+{
+    const struct endpoint_check *was = checklist_find(&w->list, w->check);
+    struct endpoint_check check = {
+        .id = w->check,
+        .name = request->label,
+        .notes = request->notes,
+        .ttl_ms = request->ttl_ms,
+        .plan = request->plan,
+        .reap_ms = w->row.service.len ? request->reap_ms : 0,
+        .health = was ? was->health : request->health,
+        .output = was ? was->output : (struct bytes){0},
+    };
+
+    return checklist_add(&w->list, &check) != NULL;
+}
+
+static void take_away(struct endpoint_set *ep, struct context *c, struct turn *t,
+                      const struct incoming *in, const struct check_endpoint *request,
+                      struct wanted *w, struct arena *mem)
+{
+    if (!checklist_find(&w->list, w->check)) {
+        turn_fail(t, in, FAIL_CODE_NOT_FOUND, BYTES_FMT " has no check " BYTES_FMT,
+                  BYTES_ARG(w->row.name), BYTES_ARG(w->check));
+        return;
+    }
+    checklist_remove(&w->list, w->check);
+    if (!w->row.service.len && !w->list.n) {
+        registrar_end(ep, c, t, in, &request->ack, w->held, mem);
+        return;
+    }
+    checklist_put(&w->row, &w->list, mem);
+    registrar_write(ep, c, t, in, &request->ack, &w->id, &w->row, w->held,
+                    "is no longer checked as", mem);
+}
+
+/* The checks of this host, with or without any. None of them ends anything. */
+static void find_host(const struct endpoint_set *ep, const struct context *c,
+                      const struct check_endpoint *request, struct wanted *ret, struct arena *mem)
+{
+    *ret = (struct wanted){.check = request->check};
+    ret->held = registrations_find(ep, c, &ret->id);
+    if (ret->held)
+        ret->row = *registration_says(ret->held, mem);
+    ret->list = checklist_of(&ret->row, mem);
+}
+
+static void check(struct endpoint_set *ep, struct context *c, struct turn *t,
+                  const struct incoming *in, const struct check_endpoint *request,
+                  struct arena *mem)
+{
+    bool gone = !request->ttl_ms && !request->plan;
+    struct refusal no = {0};
+    struct wanted w;
+
+    if (!request->name.len && !gone)
+        find_host(ep, c, request, &w, mem);
+    else if (find(ep, c, t, in, request->name, request->check, &w, mem))
+        return;
+    if (gone) {
+        take_away(ep, c, t, in, request, &w, mem);
+        return;
+    }
+    if (put_check(&w, request)) {
+        checklist_put(&w.row, &w.list, mem);
+        no = registrar_refusal(ep, c, t, &w.row, w.held, /* more= */ 1);
+    } else {
+        no = bad(CHECKLIST_FULL);
+    }
+    if (!no.why)
+        no = registrar_refuse_checks(ep, c, &w.id, &w.row, mem);
+    if (no.why) {
+        turn_fail(t, in, no.code, "%s", no.why);
+        return;
+    }
+    for (uint32_t i = 0; i < w.row.checks_n; i++) {
+        if (bytes_equal(w.row.checks[i].id, w.check))
+            check_ttl_renew(ep, c, t, &w.row.checks[i]);
+    }
+    registrar_write(ep, c, t, in, &request->ack, &w.id, &w.row, w.held, "is checked as", mem);
+}
+
+void registrar_check(struct endpoint_set *ep, struct context *c, struct turn *t,
+                     const struct incoming *in)
+{
+    struct arena mem = {0};
+    struct check_endpoint request;
+    struct wire_error err;
+
+    if (check_endpoint_decode(&request, in->payload, &mem, &err))
+        turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
+    else
+        check(ep, c, t, in, &request, &mem);
+    arena_deinit(&mem);
+}
+
+/* ---- a change of this host's address ---- */
+
+/* The address that others knew this host by until now; len 0: they knew none, or it is the same. */
+static struct bytes former_address(const struct context *c)
+{
+    const struct member *m = members_get(c->catalog.members, &c->self);
+
+    if (!m || !m->row || bytes_equal_str(m->row->host, c->host.reach))
+        return (struct bytes){0};
+    return m->row->host;
+}
+
+static bool goes_along(const struct context *c, const struct registration_row *row,
+                       struct bytes former)
+{
+    return row->service.len && bytes_equal(row->addr, former) && !registration_is_foreign(row) &&
+           !(row->fixed && hostaddr_has(&c->host, former));
+}
+
+/* A name that was made of the address is made again: so its registrant, who says the same again, finds it. */
+static void move(struct endpoint_set *ep, struct context *c, struct turn *t, const struct ulid *id,
+                 struct registration_row *row, struct arena *mem)
+{
+    bool named = !bytes_equal(row->name, registrar_name(row, mem));
+    struct buf value = {0};
+    struct ulid to = *id;
+
+    row->addr = bytes_str(c->host.reach);
+    if (!named) {
+        row->name = registrar_name(row, mem);
+        to = registrar_id(row->name);
+        (void)registrations_end(ep, c, t, id);
+    }
+    struct buf key = registrations_key(c, &to);
+
+    registration_row_encode(&value, row);
+    (void)state_put(t->state, TABLE_ID_REGISTRATION, buf_bytes(&key), buf_bytes(&value),
+                    /* major= */ 0, /* expires_ms= */ 0);
+    buf_deinit(&value);
+    buf_deinit(&key);
+}
+
+/* The rows are listed first: what is written and ended meanwhile moves them. */
+void registrar_move(struct endpoint_set *ep, struct context *c, struct turn *t)
+{
+    struct bytes former = former_address(c), self = ulid_bytes(&c->self);
+    struct arena mem = {0};
+    uint32_t n = 0;
+
+    if (!former.len || !ep->registrations.here)
+        return;
+    struct ulid *ids = arena_array(&mem, ep->registrations.here, sizeof(*ids));
+    const struct row *row = state_first(t->state, TABLE_ID_REGISTRATION, self);
+
+    for (; row && n < ep->registrations.here; row = state_next(t->state, row, self)) {
+        struct ulid node;
+
+        n += instance_key(row->key, &node, &ids[n]);
+    }
+    for (uint32_t i = 0; i < n; i++) {
+        const struct registration *r = registrations_find(ep, c, &ids[i]);
+        struct registration_row says =
+            r ? *registration_says(r, &mem) : (struct registration_row){0};
+
+        if (goes_along(c, &says, former))
+            move(ep, c, t, &ids[i], &says, &mem);
+    }
+    arena_deinit(&mem);
+}

@@ -1,0 +1,535 @@
+#include "core/control/endpoints/registration.h"
+
+#include "core/control/catalog/service_status.h"
+#include "core/control/common/context.h"
+#include "core/control/endpoints/endpoint_set.h"
+#include "core/control/endpoints/orphaned_registrations.h"
+#include "core/control/endpoints/registration_order.h"
+#include "core/state/content.h"
+#include "core/state/journal.h"
+#include "lib/base/mem.h"
+
+#include <assert.h>
+#include <string.h>
+
+struct registration_due {
+    TREE_ENTRY(registration_due) by_time;
+    kith_time at_us;
+    struct registration *registration;
+};
+
+const struct ulid *registration_node(const struct registration *r)
+{
+    return (const struct ulid *)(const void *)content_key(r->content).data;
+}
+
+const struct ulid *registration_id(const struct registration *r)
+{
+    return registration_node(r) + 1;
+}
+
+struct bytes registration_service(const struct registration *r)
+{
+    return bytes_of(content_value(r->content).data + r->service_at, r->service_len);
+}
+
+const struct registration_row *registration_says(const struct registration *r, struct arena *mem)
+{
+    struct registration_row *row = arena_alloc(mem, sizeof(*row));
+
+    wire_decode_again(row, &registration_row_struct, content_value(r->content), mem);
+    return row;
+}
+
+static int compare_due(const struct registration_due *a, const struct registration_due *b)
+{
+    if (a->at_us != b->at_us)
+        return a->at_us < b->at_us ? -1 : 1;
+    return bytes_compare(content_key(a->registration->content),
+                         content_key(b->registration->content));
+}
+
+TREE_FUNCTIONS(due_tree, registration_due, by_time, compare_due)
+
+/* ---- what is held ---- */
+
+static kith_time due_of(const struct registration *r)
+{
+    return r->due ? r->due->at_us : KITH_NEVER;
+}
+
+static void free_one(struct registration *r)
+{
+    struct content *c = r->content;
+
+    mem_free(r->due);
+    content_unnote(c, r, sizeof(*r));
+    content_release(c);
+}
+
+static struct sorted_list_place place_in_service(const struct registrations *all,
+                                                 const struct registration *r)
+{
+    struct registration_wanted wanted = {.order = registration_order_of_hash(r->service_hash),
+                                         .service = registration_service(r),
+                                         .key = content_key(r->content)};
+
+    return sorted_list_from(&all->services, &registrations_by_service, &wanted);
+}
+
+static bool is_host(const struct registration *r)
+{
+    return ulid_is_zero(registration_id(r));
+}
+
+/* Of no service: whoever shows its host is told. */
+static void touch(struct endpoint_set *ep, const struct registration *r)
+{
+    if (r->service_len)
+        lookup_changes_service(&ep->lookups.changes, registration_service(r));
+    else
+        lookup_changes_member(&ep->lookups.changes,
+                              is_host(r) ? registration_node(r) : registration_id(r));
+}
+
+/* `place`: where the search for its key ended. */
+static void add(struct registrations *all, struct registration *r, struct sorted_list_place place)
+{
+    all->hosts += is_host(r);
+    sorted_list_put(&all->all, &registrations_by_key, place, r);
+    sorted_list_put(&all->services, &registrations_by_service, place_in_service(all, r), r);
+}
+
+static void drop(struct registrations *all, struct registration *r, struct sorted_list_place place,
+                 const struct ulid *self)
+{
+    sorted_list_take(&all->all, &registrations_by_key, place);
+    sorted_list_take(&all->services, &registrations_by_service, place_in_service(all, r));
+    if (r->due)
+        TREE_REMOVE(due_tree, &all->due, r->due);
+    all->here -= ulid_equal(registration_node(r), self);
+    all->hosts -= is_host(r);
+    free_one(r);
+}
+
+void registrations_deinit(struct registrations *r)
+{
+    for (uint32_t i = 0; i < r->all.n; i++) {
+        for (uint32_t k = 0; k < r->all.sheets[i].n; k++)
+            free_one(r->all.sheets[i].at[k]);
+    }
+    sorted_list_deinit(&r->all);
+    sorted_list_deinit(&r->services);
+    *r = (struct registrations){0};
+}
+
+/* By node and id, as they are in the key. */
+static struct registration *find_key(const struct endpoint_set *ep, struct bytes key,
+                                     struct sorted_list_place *ret_place)
+{
+    const struct sorted_list *all = &ep->registrations.all;
+    struct registration_wanted wanted = {.order = registration_order_of_key(key), .key = key};
+
+    *ret_place = sorted_list_from(all, &registrations_by_key, &wanted);
+    struct registration *r = sorted_list_at(all, *ret_place);
+
+    return r && bytes_equal(content_key(r->content), key) ? r : NULL;
+}
+
+struct registration *registrations_find(const struct endpoint_set *ep, const struct context *c,
+                                        const struct ulid *id)
+{
+    struct ulid key[2] = {c->self, *id};
+    struct sorted_list_place place;
+
+    return find_key(ep, bytes_of(key, sizeof(key)), &place);
+}
+
+/* NULL: the row is none. */
+static struct registration *new_one(const struct row *row, struct registration_row *ret_says,
+                                    struct arena *mem)
+{
+    struct ulid node, id;
+
+    if (!instance_key(row->key, &node, &id))
+        return NULL;
+    wire_decode_again(ret_says, &registration_row_struct, row->value, mem);
+    const struct bytes service = ret_says->service;
+    size_t at = service.len ? (size_t)(service.data - row->value.data) : 0;
+
+    if (at > UINT16_MAX) /* somebody wrote it behind a list of fields that nobody knows */
+        return NULL;
+    struct content *c = content_reference(content_of(row));
+    struct registration *r = content_note(c, sizeof(*r));
+
+    r->content = c;
+    r->service_at = (uint16_t)at;
+    r->service_len = (uint8_t)ret_says->service.len;
+    r->service_hash = registration_hash(ret_says->service) & INT32_MAX;
+    r->ports_n = (uint8_t)ret_says->ports_n;
+    r->listed = ret_says->checks_n > 0;
+    return r;
+}
+
+bool registration_is_lapsed(const struct registration_row *row)
+{
+    return row->keep && row->health == ENDPOINT_HEALTH_CRITICAL;
+}
+
+static bool has_lapsed(const struct registration *r)
+{
+    struct arena mem = {0};
+    bool lapsed = registration_is_lapsed(registration_says(r, &mem));
+
+    arena_deinit(&mem);
+    return lapsed;
+}
+
+static void set_due(struct endpoint_set *ep, struct context *c, struct registration *r,
+                    kith_time at_us)
+{
+    struct due_tree *tree = &ep->registrations.due;
+
+    if (r->due)
+        TREE_REMOVE(due_tree, tree, r->due);
+    if (at_us == KITH_NEVER) {
+        mem_free(r->due);
+        r->due = NULL;
+        return;
+    }
+    if (!r->due)
+        r->due = mem_alloc(sizeof(*r->due));
+    r->due->at_us = at_us;
+    r->due->registration = r;
+    TREE_INSERT(due_tree, tree, r->due);
+    c->deadline_us = kith_time_min(c->deadline_us, at_us);
+}
+
+static void renew(struct endpoint_set *ep, struct context *c, const struct turn *t,
+                  struct registration *r, const struct registration_row *says)
+{
+    uint32_t within_ms = registration_is_lapsed(says) ? says->reap_ms : says->ttl_ms;
+
+    set_due(ep, c, r, within_ms ? t->now_us + within_ms * KITH_MS : KITH_NEVER);
+}
+
+void registrations_renew(struct endpoint_set *ep, struct context *c, const struct turn *t,
+                         struct registration *r)
+{
+    struct arena mem = {0};
+
+    renew(ep, c, t, r, registration_says(r, &mem));
+    arena_deinit(&mem);
+}
+
+/* One of this peer's is there now. One that goes on being critical goes on waiting for its end. */
+static void take_own(struct endpoint_set *ep, struct context *c, const struct turn *t,
+                     struct registration *r, const struct registration_row *says,
+                     const kith_time *reap_us)
+{
+    ep->registrations.here++;
+    if (reap_us && registration_is_lapsed(says))
+        set_due(ep, c, r, *reap_us);
+    else
+        renew(ep, c, t, r, says);
+}
+
+static bool is_own(const struct context *c, const struct registration *r)
+{
+    return ulid_equal(registration_node(r), &c->self);
+}
+
+static void take_both(struct endpoint_set *ep, struct context *c, const struct turn *t,
+                      const struct ulid *id, const struct registration_row *was,
+                      const struct registration_row *is)
+{
+    check_ttl_take(ep, c, t, id, was, is);
+    checkrun_take(ep, c, t, id, was, is);
+}
+
+/* The times of checks in lists. */
+static void take_checks(struct endpoint_set *ep, struct context *c, const struct turn *t,
+                        const struct registration *old, const struct registration *r)
+{
+    struct arena mem = {0};
+
+    if (old && is_own(c, old) && old->listed)
+        take_both(ep, c, t, registration_id(old), registration_says(old, &mem),
+                  r ? registration_says(r, &mem) : NULL);
+    else if (r && is_own(c, r) && r->listed)
+        take_both(ep, c, t, registration_id(r), NULL, registration_says(r, &mem));
+    arena_deinit(&mem);
+}
+
+static enum endpoint_health health_of(const struct registration *r)
+{
+    struct arena mem = {0};
+    enum endpoint_health health = r ? registration_says(r, &mem)->health : ENDPOINT_HEALTH_PASSING;
+
+    arena_deinit(&mem);
+    return health;
+}
+
+/* If the host is better or worse than it was, what answers there is, too. Either may be NULL. */
+static void touch_host(struct endpoint_set *ep, struct context *c, const struct ulid *node,
+                       const struct registration *old, const struct registration *r)
+{
+    const struct content *n;
+
+    if (health_of(old) == health_of(r))
+        return;
+    NAMES_FOREACH(n, &c->catalog)
+    lookup_changes_service(&ep->lookups.changes, content_key(n));
+    registrations_member(ep, c, node);
+}
+
+/* What is held of the same key goes first. `place`: where that is, or would be. */
+static kith_time take_old(struct endpoint_set *ep, struct context *c, struct registration *old,
+                          struct sorted_list_place place, bool *ret_lapsed)
+{
+    kith_time due_us = due_of(old);
+
+    *ret_lapsed = is_own(c, old) && has_lapsed(old);
+    touch(ep, old);
+    drop(&ep->registrations, old, place, &c->self);
+    return due_us;
+}
+
+void registrations_row(struct endpoint_set *ep, struct context *c, const struct turn *t,
+                       const struct row *row)
+{
+    struct arena mem = {0};
+    struct registration_row says;
+    struct sorted_list_place place;
+    struct registration *r, *old = find_key(ep, row->key, &place);
+    bool lapsed = false;
+
+    if (old && !(row->flags & ROW_TOMBSTONE) && old->content->digest.hash == row->hash)
+        return;
+    r = row->flags & ROW_TOMBSTONE ? NULL : new_one(row, &says, &mem);
+    take_checks(ep, c, t, old, r);
+    if ((old && is_host(old)) || (r && is_host(r)))
+        touch_host(ep, c, registration_node(old ? old : r), old, r);
+    kith_time due_us = old ? take_old(ep, c, old, place, &lapsed) : KITH_NEVER;
+
+    if (r && old)
+        (void)find_key(ep, row->key, &place); /* its sheet may be gone */
+    if (r) {
+        add(&ep->registrations, r, place);
+        touch(ep, r);
+    }
+    if (r && is_own(c, r))
+        take_own(ep, c, t, r, &says, lapsed ? &due_us : NULL);
+    checkrun_look(ep, c);
+    arena_deinit(&mem);
+}
+
+static const struct registration *of_node(const struct endpoint_set *ep, const struct ulid *node,
+                                          struct sorted_list_place place)
+{
+    const struct sorted_list *all = &ep->registrations.all;
+    uint64_t order = registration_order_of_key(ulid_bytes(node)) >> 32;
+    const struct registration *r;
+
+    while ((r = sorted_list_at(all, place)) != NULL &&
+           registration_order_of_key(content_key(r->content)) >> 32 == order &&
+           !ulid_equal(registration_node(r), node))
+        place = sorted_list_next(all, place);
+    return r && ulid_equal(registration_node(r), node) ? r : NULL;
+}
+
+const struct registration *registrations_first(const struct endpoint_set *ep,
+                                               const struct ulid *node)
+{
+    struct registration_wanted first = {.order = registration_order_of_key(ulid_bytes(node)),
+                                        .key = ulid_bytes(node)};
+
+    return of_node(ep, node,
+                   sorted_list_from(&ep->registrations.all, &registrations_by_key, &first));
+}
+
+const struct registration *registrations_after(const struct endpoint_set *ep,
+                                               const struct registration *r)
+{
+    const struct sorted_list *all = &ep->registrations.all;
+    struct bytes key = content_key(r->content);
+    struct registration_wanted wanted = {.order = registration_order_of_key(key), .key = key};
+
+    return of_node(ep, registration_node(r),
+                   sorted_list_next(all, sorted_list_from(all, &registrations_by_key, &wanted)));
+}
+
+void registrations_member(struct endpoint_set *ep, struct context *c, const struct ulid *node)
+{
+    const struct registration *r = registrations_first(ep, node);
+
+    for (; r; r = registrations_after(ep, r))
+        touch(ep, r);
+    checkrun_look(ep, c);
+}
+
+void registrations_touch_all(struct endpoint_set *ep)
+{
+    const struct sorted_list *all = &ep->registrations.services;
+    const struct registration *r;
+
+    for (struct sorted_list_place place = {0}; (r = sorted_list_at(all, place)) != NULL;
+         place = sorted_list_next(all, place))
+        touch(ep, r);
+}
+
+struct registrations_walk registrations_of(const struct endpoint_set *ep, const struct context *c,
+                                           struct bytes service)
+{
+    struct registration_wanted wanted = {
+        .order = registration_order_of_hash(registration_hash(service)), .service = service};
+    struct registrations_walk walk = {.ep = ep, .c = c, .service = service};
+
+    walk.next = sorted_list_from(&ep->registrations.services, &registrations_by_service, &wanted);
+    return walk;
+}
+
+const struct registration *registrations_next(struct registrations_walk *walk)
+{
+    const struct sorted_list *all = &walk->ep->registrations.services;
+    const struct registration *r;
+
+    while ((r = sorted_list_at(all, walk->next)) != NULL &&
+           bytes_equal(registration_service(r), walk->service)) {
+        walk->next = sorted_list_next(all, walk->next);
+        if (node_lives(&walk->c->catalog, registration_node(r)) ||
+            node_restarts(&walk->c->catalog, registration_node(r)) ||
+            bereft_answers(walk->c, r, walk->unsure))
+            return r;
+    }
+    return NULL;
+}
+
+bool registrations_any(const struct endpoint_set *ep, const struct context *c, struct bytes service)
+{
+    struct registrations_walk walk = registrations_of(ep, c, service);
+
+    return service.len && registrations_next(&walk); /* those of none are hosts */
+}
+
+/* ---- hosts ---- */
+
+static const struct registration *find_host(const struct endpoint_set *ep, const struct ulid *node)
+{
+    struct ulid key[2] = {*node};
+    struct sorted_list_place place;
+
+    return ep->registrations.hosts ? find_key(ep, bytes_of(key, sizeof(key)), &place) : NULL;
+}
+
+const struct registration_row *registrations_host(const struct endpoint_set *ep,
+                                                  const struct ulid *node, struct arena *mem)
+{
+    const struct registration *r = find_host(ep, node);
+
+    return r ? registration_says(r, mem) : NULL;
+}
+
+enum endpoint_health registrations_host_health(const struct endpoint_set *ep,
+                                               const struct ulid *node)
+{
+    return health_of(find_host(ep, node));
+}
+
+const struct registration_row *registrations_elsewhere(const struct endpoint_set *ep,
+                                                       const struct context *c,
+                                                       const struct ulid *id, struct arena *mem)
+{
+    struct registrations_walk walk = registrations_of(ep, c, (struct bytes){0});
+    const struct registration *r = registrations_next(&walk);
+
+    while (r && !ulid_equal(registration_id(r), id))
+        r = registrations_next(&walk);
+    return r ? registration_says(r, mem) : NULL;
+}
+
+struct bytes registration_meta(const struct registration_row *row, const char *name)
+{
+    for (uint32_t i = 0; i < row->meta_n; i++) {
+        if (bytes_equal_str(row->meta[i].key, name))
+            return row->meta[i].value;
+    }
+    return (struct bytes){0};
+}
+
+bool registration_is_foreign(const struct registration_row *row)
+{
+    return registration_meta(row, LOOKUP_META_HOST).len > 0;
+}
+
+/* ---- this peer's own ---- */
+
+/* Nobody renewed it in time: it ends, or is critical from now on. */
+static void lapse(struct endpoint_set *ep, struct context *c, struct turn *t,
+                  struct registration *r)
+{
+    struct arena mem = {0};
+    struct registration_row row = *registration_says(r, &mem);
+    struct ulid id = *registration_id(r);
+    bool reaped = registration_is_lapsed(&row);
+
+    journal_add(t->journal, t->wall_us / KITH_MS, "registration-lapsed", row.service,
+                BYTES_FMT " was %s %u ms", BYTES_ARG(row.name),
+                reaped ? "critical for" : "not renewed within", reaped ? row.reap_ms : row.ttl_ms);
+    row.health = ENDPOINT_HEALTH_CRITICAL;
+    row.output = bytes_str("TTL expired");
+    if (!row.keep || reaped)
+        (void)registrations_end(ep, c, t, &id);
+    else if (registrations_rewrite(ep, c, t, r, &row) != 0)
+        registrations_renew(ep, c, t, r); /* the clock is ahead: again after another TTL */
+    arena_deinit(&mem);
+}
+
+kith_time registrations_settle(struct endpoint_set *ep, struct context *c, struct turn *t)
+{
+    struct registration_due *due;
+
+    while ((due = TREE_FIRST(due_tree, &ep->registrations.due)) != NULL && due->at_us <= t->now_us)
+        lapse(ep, c, t, due->registration);
+    return due ? due->at_us : KITH_NEVER;
+}
+
+/* ---- changes of this host's registrations ---- */
+
+struct buf registrations_key(const struct context *c, const struct ulid *id)
+{
+    struct buf key = {0};
+
+    instance_key_put(&key, &c->self, id);
+    return key;
+}
+
+int registrations_end(struct endpoint_set *ep, struct context *c, struct turn *t,
+                      const struct ulid *id)
+{
+    struct buf key = registrations_key(c, id);
+    struct row gone = {
+        .table = TABLE_ID_REGISTRATION, .key = buf_bytes(&key), .flags = ROW_TOMBSTONE};
+    int result = state_delete(t->state, TABLE_ID_REGISTRATION, buf_bytes(&key), /* major= */ 0);
+
+    if (result == 0)
+        registrations_row(ep, c, t, &gone);
+    buf_deinit(&key);
+    return result;
+}
+
+int registrations_rewrite(struct endpoint_set *ep, struct context *c, struct turn *t,
+                          const struct registration *r, const struct registration_row *row)
+{
+    struct buf key = registrations_key(c, registration_id(r)), value = {0};
+
+    registration_row_encode(&value, row);
+    int result = state_put(t->state, TABLE_ID_REGISTRATION, buf_bytes(&key), buf_bytes(&value),
+                           /* major= */ 0, /* expires_ms= */ 0);
+
+    if (result == 0)
+        registrations_row(ep, c, t, state_get(t->state, TABLE_ID_REGISTRATION, buf_bytes(&key)));
+    buf_deinit(&key);
+    buf_deinit(&value);
+    return result;
+}

@@ -1,0 +1,165 @@
+#include "core/control/endpoints/relayed.h"
+
+#include "core/control/common/context.h"
+#include "core/control/endpoints/endpoint_set.h"
+#include "core/control/endpoints/remotes.h"
+#include "core/pki/mesh_identity.h"
+#include "lib/base/default_ports.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+void relayed_deinit(struct relayed *r)
+{
+    arena_deinit(&r->mem);
+    *r = (struct relayed){0};
+}
+
+static int by_name(const void *a, const void *b)
+{
+    const struct bytes *x = a, *y = b;
+
+    return bytes_compare(*x, *y);
+}
+
+static bool is_served(const struct relayed *r, struct bytes name)
+{
+    return r->served_n && bsearch(&name, r->served, r->served_n, sizeof(name), by_name);
+}
+
+static const struct relayed_way *way_of(const struct relayed *r, struct bytes bridge)
+{
+    uint32_t i = 0;
+
+    while (i < r->ways_n && !bytes_equal(r->ways[i].bridge, bridge))
+        i++;
+    return i < r->ways_n ? &r->ways[i] : NULL;
+}
+
+/* SERVICE.TO.gate.TO.mesh.kith, as src/core/mesh/mesh_relay.h has it. */
+static struct bytes asked_name(struct bytes service, const struct ulid *to, struct arena *mem)
+{
+    struct buf text = {0};
+
+    buf_append(&text, service.data, service.len);
+    buf_byte(&text, '.');
+    mesh_identity_name(&text, &(struct mesh_identity){bytes_str("gate"), *to, 0}, to);
+    struct bytes ret = arena_bytes(mem, buf_bytes(&text));
+
+    buf_deinit(&text);
+    return ret;
+}
+
+static const struct lookup_endpoint *list_gates(const struct relayed_way *way, struct arena *mem)
+{
+    struct lookup_endpoint *list = arena_array(mem, way->gates_n, sizeof(*list));
+
+    for (uint32_t i = 0; i < way->gates_n; i++)
+        list[i] = (struct lookup_endpoint){.instance = way->gates[i].node,
+                                           .addr = way->gates[i].host,
+                                           .port = PORT_RELAY,
+                                           .weight = LOOKUP_WEIGHT,
+                                           .registration = way->bridge};
+    return list;
+}
+
+/* On its own hosts it is not in the mesh: it is spoken to as what Kith did not start. */
+static const struct lookup_endpoint *list_bare(const struct lookup_service *about,
+                                               struct arena *mem)
+{
+    struct lookup_endpoint *list = arena_array(mem, about->endpoints_n, sizeof(*list));
+
+    for (uint32_t i = 0; i < about->endpoints_n; i++) {
+        list[i] = about->endpoints[i];
+        list[i].registration = about->name;
+    }
+    return list;
+}
+
+bool relayed_mesh(const struct endpoint_set *ep, const struct context *c, const struct turn *t,
+                  const struct lookup_service *about, struct lookup_mesh *ret, struct arena *mem)
+{
+    const struct relayed *r = &ep->relayed;
+    struct bytes name = about->name;
+    const uint8_t *at = name.len ? memchr(name.data, '@', name.len) : NULL;
+
+    *ret = (struct lookup_mesh){.service = name, .spec = {.kind = MESH_KIND_TCP}};
+    if (!at) {
+        if (!is_served(r, name))
+            return false;
+        ret->address = mesh_address_of(c->mesh, name, mem);
+        ret->gates = list_bare(about, mem);
+        ret->gates_n = about->endpoints_n;
+        return true;
+    }
+    struct bytes service = bytes_of(name.data, (size_t)(at - name.data));
+    const struct relayed_way *way = way_of(r, bytes_of(at + 1, name.len - service.len - 1));
+
+    if (!way || !mesh_has_number(c->mesh, name))
+        return false;
+    ret->address = mesh_address_of(c->mesh, name, mem);
+    ret->relay = asked_name(service, &way->cluster, mem);
+    ret->gates = list_gates(way, mem);
+    ret->gates_n = way->gates_n;
+    if (remotes_speaks(t, name) == MESH_KIND_HTTP)
+        ret->spec.kind = MESH_KIND_HTTP;
+    return true;
+}
+
+/* Lookups may have others' endpoints in their place: here those are reached through gateways. */
+static void list_own(const struct endpoint_set *ep, const struct context *c,
+                     struct lookup_mesh *ret, struct arena *mem)
+{
+    static const struct lookup_endpoint nowhere; /* without a port it is no server */
+    struct lookup_service own;
+
+    (void)lookups_find(ep, c, ret->service, &own, mem);
+    ret->gates = own.endpoints_n ? own.endpoints : &nowhere;
+    ret->gates_n = own.endpoints_n ? own.endpoints_n : 1;
+}
+
+void relayed_fallback(const struct endpoint_set *ep, const struct context *c, const struct turn *t,
+                      const struct service_spec *spec, struct lookup_mesh *ret, struct arena *mem)
+{
+    struct bytes first = {0};
+
+    if (!spec->abroad.failover_n)
+        return;
+    list_own(ep, c, ret, mem);
+    if (!ret->spec.fallback.len && !ret->spec.answer.status)
+        first = failover_first(ep, t, spec, mem);
+    if (!first.len || !mesh_number(c->mesh, first)) /* it has an address from now on */
+        return;
+    char *name = arena_str(mem, first);
+
+    name[spec->name.len] = ':'; /* as HAProxy calls it, see src/core/mesh/mesh_relay.h */
+    ret->spec.fallback = bytes_str(name);
+}
+
+void relayed_touch(struct endpoint_set *ep, const struct context *c)
+{
+    struct bytes name = {0};
+
+    while ((name = mesh_addresses_next(c->mesh, name)).len) {
+        if (memchr(name.data, '@', name.len))
+            lookup_changes_service(&ep->lookups.changes, name);
+    }
+    for (uint32_t i = 0; i < ep->relayed.served_n; i++)
+        lookup_changes_service(&ep->lookups.changes, ep->relayed.served[i]);
+}
+
+bool relayed_begin(struct endpoint_set *ep, const struct context *c)
+{
+    struct bytes name = {0};
+    bool any = false;
+
+    if (!mesh_addresses_unsaved(c->mesh))
+        return false;
+    while ((name = mesh_addresses_next(c->mesh, name)).len) {
+        if (!memchr(name.data, '@', name.len))
+            continue;
+        lookup_changes_service(&ep->lookups.changes, name);
+        any = true;
+    }
+    return any;
+}

@@ -1,0 +1,30 @@
+#ifndef KITH_CONTROL_REMOTES_H
+#define KITH_CONTROL_REMOTES_H
+/*
+ * Services of other clusters, as lookups show them: `api@eu` is row `eu/api` of table remote, which gateways write
+ * (core/control/federation/imports.h). They have their own names, so they are never mixed with the local service `api`.
+ *
+ * `@eu` itself exists, without endpoints, as long as that cluster is joined.
+ *
+ * A service whose name is too long for a lookup (REMOTES_NAME_MAX, including the cluster's name) is not shown.
+ */
+#include "core/control/catalog/lookup_changes.h"
+#include "core/state/turn.h"
+
+#define REMOTES_NAME_MAX 64u
+
+struct row;
+
+/* A row of table remote or bridge changed. */
+void remotes_row(struct lookup_changes *l, const struct row *row);
+void remotes_touch_all(struct lookup_changes *l, const struct turn *t);
+
+/* SERVICE@BRIDGE, for lookups.h. False: that is no such name, or there is no such service. */
+bool remotes_fill(const struct turn *t, struct lookup_service *ret, struct arena *mem);
+/* What SERVICE@BRIDGE speaks, as its cluster says. */
+enum mesh_kind remotes_speaks(const struct turn *t, struct bytes name);
+/* For people; false: as above. */
+bool remotes_list(const struct turn *t, struct bytes name, struct endpoints *ret,
+                  struct arena *mem);
+
+#endif

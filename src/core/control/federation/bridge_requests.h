@@ -1,0 +1,15 @@
+#ifndef KITH_CONTROL_BRIDGE_REQUESTS_H
+#define KITH_CONTROL_BRIDGE_REQUESTS_H
+/* Handles requests about bridges. They are already authorized. */
+#include "core/control/federation/bridges.h"
+
+/* Message invite_bridge: a row that waits for the other cluster, and what its token needs. */
+void bridge_invite(struct bridges *b, struct context *c, struct turn *t, const struct incoming *in);
+void bridge_join(struct bridges *b, struct context *c, struct turn *t, const struct incoming *in);
+void bridge_finish(struct context *c, struct turn *t, const struct incoming *in); /* end_bridge */
+void bridge_export(struct context *c, struct turn *t,
+                   const struct incoming *in); /* export_bridge */
+void bridge_answer(const struct endpoint_set *ep, const struct context *c, struct turn *t,
+                   const struct incoming *in); /* get_bridges */
+
+#endif

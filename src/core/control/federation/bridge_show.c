@@ -1,0 +1,198 @@
+#include "core/control/federation/bridge_show.h"
+
+#include "core/control/catalog/patterns.h"
+#include "core/control/catalog/service_status.h"
+#include "core/control/common/context.h"
+#include "core/control/common/reply.h"
+#include "core/control/federation/bridge_state.h"
+#include "core/control/federation/exports.h"
+#include "core/control/federation/may_leave.h"
+#include "core/control/federation/residency.h"
+#include "core/pki/keys.h"
+#include "core/wire/text.h"
+
+#include <string.h>
+
+static void add_services(const struct turn *t, struct bridge_info *ret, struct arena *mem)
+{
+    struct bytes prefix = bytes_str(arena_printf(mem, BYTES_FMT "/", BYTES_ARG(ret->name)));
+    struct bytes *list = arena_array(mem, EXPORTS_MAX, sizeof(*list));
+
+    ret->services = list;
+    for (const struct row *row = state_first(t->state, TABLE_ID_REMOTE, prefix);
+         row && ret->services_n < EXPORTS_MAX; row = state_next(t->state, row, prefix))
+        list[ret->services_n++] =
+            bytes_str(arena_printf(mem, "%.*s@" BYTES_FMT, (int)(row->key.len - prefix.len),
+                                   (const char *)row->key.data + prefix.len, BYTES_ARG(ret->name)));
+}
+
+static void add_carriers(const struct context *c, const struct turn *t, struct bridge_info *ret,
+                         struct arena *mem)
+{
+    struct bytes *list = arena_array(mem, BRIDGE_INFO_CARRIERS_MAX_ITEMS, sizeof(*list));
+    struct bridge_state_row says;
+
+    ret->carriers = list;
+    for (const struct member *m = members_first(c->catalog.members);
+         m && ret->carriers_n < BRIDGE_INFO_CARRIERS_MAX_ITEMS;
+         m = members_next(c->catalog.members, m)) {
+        if (!bridge_state_of(t, m, ret->name, &says, mem))
+            continue;
+        if (says.up)
+            list[ret->carriers_n++] = node_name(&c->catalog, &m->id);
+        if (says.up == (ret->carriers_n > 0) && says.since_ms > ret->since_ms)
+            ret->since_ms = says.since_ms;
+    }
+}
+
+static enum bridge_phase phase_of(const struct bridge_row *row, uint32_t carriers)
+{
+    if (row->why.len)
+        return BRIDGE_PHASE_REFUSED;
+    if (ulid_is_zero(&row->cluster))
+        return BRIDGE_PHASE_INVITED;
+    if (carriers)
+        return BRIDGE_PHASE_UP;
+    return key32_is_zero(&row->secret) ? BRIDGE_PHASE_DOWN : BRIDGE_PHASE_JOINING;
+}
+
+/* What the bridge exports, and services whose own files say so. */
+static void add_exports(const struct context *c, const struct bridge *b, struct bridge_info *ret,
+                        struct arena *mem)
+{
+    struct bytes *list = arena_array(mem, BRIDGE_INFO_EXPORTS_MAX_ITEMS, sizeof(*list));
+    struct service *s;
+
+    ret->exports = list;
+    for (uint32_t i = 0; i < b->row.exports_n; i++)
+        list[ret->exports_n++] = b->row.exports[i];
+    SERVICES_FOREACH(s, &c->catalog)
+    {
+        const struct service_spec *spec = service_spec(&c->catalog, s);
+
+        if (ret->exports_n < BRIDGE_INFO_EXPORTS_MAX_ITEMS && spec &&
+            service_active(&c->catalog, s) && may_leave_by_file(spec, b->name))
+            list[ret->exports_n++] = arena_bytes(mem, spec->name);
+    }
+}
+
+/* Which streams there are only the message bus knows: so these are the words by which they are exported. */
+static void add_held_messages(const struct bridge *b, const struct residency_row *rules,
+                              const struct bytes *names, uint32_t n, struct bytes *held,
+                              uint32_t *held_n, struct arena *mem)
+{
+    for (uint32_t i = 0; i < n && *held_n < BRIDGE_INFO_HELD_MAX_ITEMS; i++) {
+        struct bytes rule = may_leave_messages_rule(names[i], b, rules);
+        const char *text =
+            arena_printf(mem, BYTES_FMT " (" BYTES_FMT ")", BYTES_ARG(names[i]), BYTES_ARG(rule));
+
+        if (rule.len)
+            held[(*held_n)++] = wire_text_clip(bytes_str(text), BRIDGE_INFO_HELD_MAX);
+    }
+}
+
+/* The other way: queues of that cluster, which a rule names as QUEUE@CLUSTER, get no messages from this one. */
+static void add_held_abroad(const struct bridge *b, const struct residency_row *rules,
+                            const struct residency_rule *rule, struct bytes *held, uint32_t *held_n,
+                            struct arena *mem)
+{
+    for (uint32_t i = 0; i < rule->queues_n + rule->streams_n; i++) {
+        struct bytes pattern =
+            i < rule->queues_n ? rule->queues[i] : rule->streams[i - rule->queues_n];
+        const uint8_t *at = memchr(pattern.data, '@', pattern.len);
+
+        if (!at)
+            continue;
+        struct bytes name = bytes_str(arena_printf(mem, "%.*s@" BYTES_FMT, (int)(at - pattern.data),
+                                                   (const char *)pattern.data, BYTES_ARG(b->name)));
+
+        if (patterns_match(&pattern, 1, name) &&
+            bytes_equal(may_leave_messages_rule(name, b, rules), rule->name))
+            add_held_messages(b, rules, &name, 1, held, held_n, mem);
+    }
+}
+
+/* What is exported, and kept by a residency rule or the other cluster's role. */
+static void add_held(const struct endpoint_set *ep, const struct context *c, const struct turn *t,
+                     const struct bridge *b, struct bridge_info *ret, struct arena *mem)
+{
+    struct residency_row rules;
+    struct authority_subject who;
+    struct exports all = {0};
+
+    residency_read(t, &rules, mem);
+    if (!rules.rules_n && !rolebook_bridge(&c->rolebook, b->name, &who))
+        return;
+    exports_make(&all, ep, c, b, &rules);
+    struct bytes *held = arena_array(mem, BRIDGE_INFO_HELD_MAX_ITEMS, sizeof(*held));
+
+    for (uint32_t i = 0; i < all.held_n; i++)
+        held[i] = arena_bytes(mem, all.held[i]);
+    ret->held = held;
+    ret->held_n = all.held_n;
+    exports_deinit(&all);
+    add_held_messages(b, &rules, b->row.streams, b->row.streams_n, held, &ret->held_n, mem);
+    add_held_messages(b, &rules, b->row.queues, b->row.queues_n, held, &ret->held_n, mem);
+    for (uint32_t i = 0; i < rules.rules_n; i++)
+        add_held_abroad(b, &rules, &rules.rules[i], held, &ret->held_n, mem);
+}
+
+static struct bridge_info about(const struct endpoint_set *ep, const struct context *c,
+                                const struct turn *t, const struct bridge *b, struct arena *mem)
+{
+    struct bridge_info ret = {.name = b->name,
+                              .cluster = b->row.cluster,
+                              .gateways = b->row.gateways,
+                              .gateways_n = b->row.gateways_n,
+                              .place = b->row.place,
+                              .keys = b->row.keys,
+                              .keys_n = b->row.keys_n,
+                              .topics = b->row.topics,
+                              .topics_n = b->row.topics_n,
+                              .streams = b->row.streams,
+                              .streams_n = b->row.streams_n,
+                              .queues = b->row.queues,
+                              .queues_n = b->row.queues_n,
+                              .why = b->row.why};
+
+    add_exports(c, b, &ret, mem);
+    add_held(ep, c, t, b, &ret, mem);
+    add_services(t, &ret, mem);
+    add_carriers(c, t, &ret, mem);
+    ret.phase = phase_of(&b->row, ret.carriers_n);
+    if (!ret.since_ms)
+        ret.since_ms = b->row.made_ms;
+    return ret;
+}
+
+void bridge_answer(const struct endpoint_set *ep, const struct context *c, struct turn *t,
+                   const struct incoming *in)
+{
+    struct arena mem = {0};
+    struct get_bridges request;
+    struct bridge_list list = {0};
+    struct wire_error err;
+    struct row row = {0};
+    struct buf out = {0};
+    struct bridge b;
+
+    if (get_bridges_decode(&request, in->payload, &mem, &err)) {
+        reply_bad(t, in, &err);
+    } else {
+        struct bridge_info *items = arena_array(&mem, BRIDGES_MAX, sizeof(*items));
+
+        list.bridges = items;
+        while (list.bridges_n < BRIDGES_MAX && bridge_rows_next(t, &row, &b, &mem)) {
+            if (!b.row.ended_ms && (!request.name.len || bytes_equal(b.name, request.name)))
+                items[list.bridges_n++] = about(ep, c, t, &b, &mem);
+        }
+        bridge_list_encode(&out, &list);
+        if (request.name.len && !list.bridges_n)
+            turn_fail(t, in, FAIL_CODE_NOT_FOUND, "there is no bridge " BYTES_FMT,
+                      BYTES_ARG(request.name));
+        else
+            reply_send(t, in, WIRE_BRIDGE_LIST, &out);
+    }
+    buf_deinit(&out);
+    arena_deinit(&mem);
+}

@@ -1,0 +1,12 @@
+#ifndef KITH_CONTROL_BRIDGE_SHOW_H
+#define KITH_CONTROL_BRIDGE_SHOW_H
+/* Handles get_bridges: the status of each bridge, and what crosses it. */
+#include "core/state/turn.h"
+
+struct context;
+struct endpoint_set;
+
+void bridge_answer(const struct endpoint_set *ep, const struct context *c, struct turn *t,
+                   const struct incoming *in);
+
+#endif

@@ -1,0 +1,158 @@
+#include "core/control/federation/bridge_state.h"
+
+#include "core/control/common/context.h"
+#include "core/control/endpoints/endpoint_set.h"
+#include "core/control/federation/bridge_links.h"
+#include "core/control/federation/gateways.h"
+#include "core/control/federation/relays.h"
+#include "core/state/loads.h"
+
+static const struct row *row_of(const struct turn *t, const struct ulid *node, struct bytes bridge,
+                                struct buf *key)
+{
+    buf_append(key, node->b, sizeof(node->b));
+    buf_append(key, bridge.data, bridge.len);
+    return state_get(t->state, TABLE_ID_BRIDGE_STATE, buf_bytes(key));
+}
+
+bool bridge_state_of(const struct turn *t, const struct member *m, struct bytes bridge,
+                     struct bridge_state_row *ret, struct arena *mem)
+{
+    struct wire_error err;
+    struct buf key = {0};
+    const struct row *row = m->state == MEMBER_STATE_ALIVE ? row_of(t, &m->id, bridge, &key) : NULL;
+
+    buf_deinit(&key);
+    return row && bridge_state_row_decode(ret, arena_bytes(mem, row->value), mem, &err) == 0;
+}
+
+bool bridge_state_any(const struct turn *t, const struct members *members, struct bytes bridge)
+{
+    const struct member *m = members_first(members);
+    struct bridge_state_row says;
+    struct arena mem = {0};
+
+    while (m && !(bridge_state_of(t, m, bridge, &says, &mem) && says.up))
+        m = members_next(members, m);
+    arena_deinit(&mem);
+    return m != NULL;
+}
+
+bool bridge_state_carrier(const struct turn *t, const struct members *members, struct bytes bridge,
+                          const struct ulid *self, struct ulid *ret)
+{
+    const struct member *m = members_first(members);
+    struct bridge_state_row says;
+    struct arena mem = {0};
+
+    while (m &&
+           !(!ulid_equal(&m->id, self) && bridge_state_of(t, m, bridge, &says, &mem) && says.up))
+        m = members_next(members, m);
+    if (m)
+        *ret = m->id;
+    arena_deinit(&mem);
+    return m != NULL;
+}
+
+bool bridge_state_first(const struct turn *t, const struct members *members, struct bytes bridge,
+                        const struct ulid *self)
+{
+    const struct member *first = NULL;
+    uint32_t first_rank = 0;
+    struct bridge_state_row says;
+    struct arena mem = {0};
+
+    for (const struct member *m = members_first(members); m; m = members_next(members, m)) {
+        if (!bridge_state_of(t, m, bridge, &says, &mem) || !says.up)
+            continue;
+        uint32_t rank = gateways_rank(members, bridge, &m->id);
+
+        /* The other side may have connected with none of the carriers; the rest have one rank. */
+        if (!first || rank < first_rank ||
+            (rank == first_rank && ulid_compare(&m->id, &first->id) < 0)) {
+            first = m;
+            first_rank = rank;
+        }
+    }
+    arena_deinit(&mem);
+    return first && ulid_equal(&first->id, self);
+}
+
+/* Smaller changes are not worth a row. */
+#define STEP 10u
+
+static bool differs(uint32_t a, uint32_t b)
+{
+    return !a != !b || a >= b + STEP || b >= a + STEP;
+}
+
+void bridge_state_say(struct context *c, struct turn *t, struct bytes bridge,
+                      const struct bridge_link *up, bool relays)
+{
+    struct bridge_state_row held = {0}, says = {.up = up != NULL, .since_ms = t->wall_us / KITH_MS};
+    struct buf key = {0}, value = {0};
+    struct arena mem = {0};
+    struct wire_error err;
+    const struct row *row = row_of(t, &c->self, bridge, &key);
+    bool was = row && bridge_state_row_decode(&held, row->value, &mem, &err) == 0 && held.up;
+
+    if (up)
+        says.with = bytes_str(up->uri ? up->uri : up->from);
+    if (was == says.up)
+        says.since_ms = held.since_ms;
+    says.relays = up ? relays : held.relays && t->wall_us < says.since_ms * KITH_MS + RELAYS_SILENT;
+    if (was != says.up)
+        effect_log(t->out, LOG_INFO_, "bridge " BYTES_FMT ": %s" BYTES_FMT, BYTES_ARG(bridge),
+                   up ? "connected with " : "not connected any more", BYTES_ARG(says.with));
+    says.trip_us =
+        up && up->trip_us ? (uint32_t)kith_time_min(up->trip_us, UINT32_MAX - 1) : held.trip_us;
+    says.free = up ? up->free : held.free;
+    if (was == says.up && !differs(says.free, held.free))
+        says.free = held.free;
+    if (was != says.up || held.relays != says.relays || says.free != held.free) {
+        bridge_state_row_encode(&value, &says);
+        context_put(c, t, TABLE_ID_BRIDGE_STATE, buf_bytes(&key), buf_bytes(&value),
+                    /* major= */ 0);
+    }
+    buf_deinit(&key);
+    buf_deinit(&value);
+    arena_deinit(&mem);
+}
+
+uint32_t bridge_state_free(const struct turn *t, const struct members *members)
+{
+    uint32_t hosts = 0, busy = 0;
+    struct load_value load;
+
+    for (const struct member *m = members_first(members); m; m = members_next(members, m)) {
+        if (m->state != MEMBER_STATE_ALIVE || !loads_host(t->loads, &m->id, t->now_us, &load))
+            continue;
+        hosts++;
+        busy += load.value >> 8;
+    }
+    if (!hosts)
+        return 0;
+    return busy < 250 * hosts ? 101 - 100 * busy / (250 * hosts) : 1; /* loads.h: in 250ths */
+}
+
+void bridge_state_peers(struct endpoint_set *ep, const struct context *c, const struct turn *t,
+                        const struct bridge *list, uint32_t n)
+{
+    struct arena mem = {0};
+    struct failover_peer *peers = arena_array(&mem, n, sizeof(*peers));
+    struct bridge_state_row says;
+
+    for (uint32_t i = 0; i < n; i++) {
+        peers[i] = (struct failover_peer){.name = list[i].name, .trip_us = UINT32_MAX};
+        for (const struct member *m = members_first(c->catalog.members); m;
+             m = members_next(c->catalog.members, m)) {
+            if (!bridge_state_of(t, m, list[i].name, &says, &mem) || !says.up)
+                continue;
+            if (says.trip_us && says.trip_us < peers[i].trip_us)
+                peers[i].trip_us = says.trip_us;
+            peers[i].free = says.free > peers[i].free ? says.free : peers[i].free;
+        }
+    }
+    failover_peers(&ep->failover, peers, n);
+    arena_deinit(&mem);
+}

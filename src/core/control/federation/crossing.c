@@ -1,0 +1,315 @@
+#include "core/control/federation/crossing.h"
+
+#include "core/control/common/context.h"
+#include "core/control/federation/bridge_permissions.h"
+#include "core/control/federation/bridges.h"
+#include "core/control/federation/residency.h"
+#include "core/state/hash.h"
+#include "lib/base/mem.h"
+
+#include <string.h>
+
+#define OVERHEAD 128u /* bytes of a message beside its topic and payload */
+
+static const struct token_rate rate = {CROSSING_RATE, CROSSING_RATE},
+                               bytes_rate = {CROSSING_BYTES, CROSSING_BYTES},
+                               one_rate = {CROSSING_RATE / 2, CROSSING_RATE / 2},
+                               one_bytes_rate = {CROSSING_BYTES / 2, CROSSING_BYTES / 2},
+                               in_rate = {CROSSING_RATE * 2, CROSSING_RATE * 2},
+                               in_bytes_rate = {CROSSING_BYTES * 2, CROSSING_BYTES * 2};
+
+void crossing_deinit(struct crossing *x)
+{
+    arena_deinit(&x->mem);
+    arena_deinit(&x->theirs_mem);
+    mem_free(x->shares);
+}
+
+void crossing_arrived_deinit(struct crossing_arrived *a)
+{
+    arena_deinit(&a->mem);
+    mem_free(a->items);
+}
+
+/* ---- what is wanted ---- */
+
+static uint32_t add(struct bytes *list, uint32_t n, struct bytes text)
+{
+    uint32_t i = 0;
+
+    while (i < n && !bytes_equal(list[i], text))
+        i++;
+    if (i == n && n < CROSSING_WANTS)
+        list[n++] = text;
+    else if (i == n) /* all of it, then: who wants what is looked at once more there */
+        list[0] = bytes_str("#");
+    return n;
+}
+
+static void find_wants(struct crossing *x, const struct turn *t, struct bytes cluster)
+{
+    struct row row = {0};
+    struct interest_row says;
+    struct wire_error err;
+    struct buf all = {0};
+    struct bytes pattern;
+
+    x->wants_n = 0;
+    while (state_walk(t->state, TABLE_ID_INTEREST, &row)) {
+        if (interest_row_decode(&says, arena_bytes(&x->mem, row.value), &x->mem, &err))
+            continue;
+        for (uint32_t i = 0; i < says.patterns_n; i++) {
+            if (pattern_of_cluster(says.patterns[i], cluster, &pattern))
+                x->wants_n = add(x->wants, x->wants_n, pattern);
+        }
+    }
+    for (uint32_t i = 0; i < x->wants_n; i++)
+        buf_printf(&all, BYTES_FMT "\n", BYTES_ARG(x->wants[i]));
+    x->wants_hash = all.len ? hash64(buf_bytes(&all)) : 0;
+    buf_deinit(&all);
+}
+
+void crossing_make(struct crossing *x, const struct turn *t, const struct bridge *of,
+                   const struct residency_row *rules)
+{
+    arena_reset(&x->mem);
+    may_leave_topics(of, rules, &x->out, &x->mem);
+    find_wants(x, t, of->name);
+}
+
+kith_time crossing_say(const struct crossing *x, struct turn *t, struct bridge_link *k)
+{
+    bool again = x->wants_n && t->now_us >= k->wants_us + CROSSING_AGAIN;
+
+    if (k->wants != x->wants_hash || again) {
+        struct buf out = {0};
+
+        bridge_wants_encode(&out,
+                            &(struct bridge_wants){.patterns = x->wants, .patterns_n = x->wants_n});
+        bridge_link_send(t, k, WIRE_BRIDGE_WANTS, &out);
+        buf_deinit(&out);
+        k->wants = x->wants_hash;
+        k->wants_us = t->now_us;
+    }
+    return x->wants_n ? k->wants_us + CROSSING_AGAIN : KITH_NEVER;
+}
+
+void crossing_wanted(struct bridges *b, struct turn *t, const struct bridge_link *from,
+                     struct bytes payload)
+{
+    struct crossing *x = &bridges_work(b, bytes_str(from->name))->crossing;
+    struct bridge_wants says;
+    struct wire_error err;
+
+    (void)t;
+    arena_reset(&x->theirs_mem);
+    x->theirs_n = 0;
+    if (bridge_wants_decode(&says, arena_bytes(&x->theirs_mem, payload), &x->theirs_mem, &err))
+        return;
+    x->patterns = arena_array(&x->theirs_mem, says.patterns_n, sizeof(*x->patterns));
+    for (uint32_t i = 0; i < says.patterns_n; i++) {
+        if (!pattern_parse(&x->patterns[x->theirs_n], says.patterns[i]))
+            x->theirs[x->theirs_n++] = says.patterns[i];
+    }
+}
+
+/* ---- out ---- */
+
+uint32_t crossing_listens(struct bridges *b, const struct bytes **ret, struct arena *mem)
+{
+    struct bytes *list = arena_array(mem, CROSSING_WANTS, sizeof(*list));
+    uint32_t n = 0;
+
+    *ret = list;
+    for (uint32_t i = 0; i < b->works_n; i++) {
+        const struct crossing *x = &b->works[i].crossing;
+
+        if (!x->theirs_n || !x->out.out_n || !x->sends)
+            continue;
+        for (uint32_t k = 0; k < x->theirs_n; k++)
+            n = add(list, n, x->theirs[k]);
+    }
+    return n;
+}
+
+static struct crossing_share *share_of(struct crossing *x, uint64_t topic)
+{
+    uint32_t oldest = 0;
+
+    if (!x->shares)
+        x->shares = mem_alloc(CROSSING_TOPICS * sizeof(*x->shares));
+    for (uint32_t i = 0; i < CROSSING_TOPICS; i++) {
+        if (x->shares[i].topic == topic)
+            return &x->shares[i];
+        if (x->shares[i].used_us < x->shares[oldest].used_us)
+            oldest = i;
+    }
+    x->shares[oldest] = (struct crossing_share){.topic = topic};
+    return &x->shares[oldest];
+}
+
+static bool has_room(struct crossing *x, const struct topic_message *m, uint32_t cost,
+                     kith_time now_us)
+{
+    struct crossing_share *one = share_of(x, hash64(m->topic));
+
+    one->used_us = now_us;
+    return token_bucket_has(&x->messages, rate, now_us, 1, 0) &&
+           token_bucket_has(&x->bytes, bytes_rate, now_us, cost, 0) &&
+           token_bucket_has(&one->bytes, one_bytes_rate, now_us, cost, 0) &&
+           token_bucket_take(&one->messages, one_rate, now_us, 1, 0) &&
+           token_bucket_take(&one->bytes, one_bytes_rate, now_us, cost, 0) &&
+           token_bucket_take(&x->messages, rate, now_us, 1, 0) &&
+           token_bucket_take(&x->bytes, bytes_rate, now_us, cost, 0);
+}
+
+static bool is_wanted(const struct crossing *x, const struct topic *topic)
+{
+    uint32_t i = 0;
+
+    while (i < x->theirs_n && !pattern_match(&x->patterns[i], topic))
+        i++;
+    return i < x->theirs_n;
+}
+
+static void flush(struct turn *t, const struct bridge_link *to, struct bridge_messages *says)
+{
+    struct buf out = {0};
+
+    if (says->messages_n) {
+        bridge_messages_encode(&out, says);
+        bridge_link_send(t, to, WIRE_BRIDGE_MESSAGES, &out);
+    }
+    buf_deinit(&out);
+    says->messages_n = 0;
+}
+
+/* For the audit log; it is read once for many messages. */
+struct border {
+    bool logged;
+    struct bridge to;
+    struct residency_row rules;
+};
+
+/* Whether a message that is wanted there may go. The audit log hears of those that may not. */
+static bool may_cross(const struct crossing *x, const struct context *c, const struct turn *t,
+                      const struct border *b, const struct topic_message *m,
+                      const struct topic *topic)
+{
+    bool leaves = may_leave_topic(&x->out, topic);
+
+    if (leaves &&
+        bridge_may(&c->rolebook, b->to.name, ACCESS_RIGHT_READ, OBJECT_KIND_TOPIC, m->topic))
+        return true;
+    if (b->logged)
+        egress_audit_tell(
+            c, t, &b->to,
+            (struct outflow_item){.kind = "topic",
+                                  .name = m->topic,
+                                  .rule = leaves ? bytes_str(EGRESS_AUDIT_ROLE)
+                                                 : may_leave_topic_rule(topic, &b->to, &b->rules),
+                                  .held = true,
+                                  .bytes = m->payload.len});
+    return false;
+}
+
+static void send_by(struct crossing *x, struct context *c, struct turn *t,
+                    const struct bridge_link *to, const struct topic_message *messages, uint32_t n)
+{
+    struct arena mem = {0};
+    struct topic_message *list =
+        arena_array(&mem, BRIDGE_MESSAGES_MESSAGES_MAX_ITEMS, sizeof(*list));
+    struct bridge_messages says = {.messages = list};
+    struct topic topic;
+    struct border border = {0};
+    size_t bytes = 0;
+
+    border.logged =
+        egress_audit_is_on(c) && bridge_rows_find(t, bytes_str(to->name), &border.to, &mem);
+    border.to.name = bytes_str(to->name);
+    if (border.logged)
+        residency_read(t, &border.rules, &mem);
+    for (uint32_t i = 0; i < n; i++) {
+        uint32_t cost = (uint32_t)(messages[i].topic.len + messages[i].payload.len) + OVERHEAD;
+
+        if (topic_split(&topic, messages[i].topic) || !is_wanted(x, &topic) ||
+            !may_cross(x, c, t, &border, &messages[i], &topic))
+            continue;
+        if (!has_room(x, &messages[i], cost, t->now_us)) {
+            c->counts.topics_dropped++;
+            continue;
+        }
+        if (bytes + cost > CROSSING_FRAME ||
+            says.messages_n == BRIDGE_MESSAGES_MESSAGES_MAX_ITEMS) {
+            flush(t, to, &says);
+            bytes = 0;
+        }
+        bytes += cost;
+        list[says.messages_n++] = messages[i];
+        c->counts.topics_out++;
+        egress_audit_tell(c, t, &border.to,
+                          (struct outflow_item){.kind = "topic",
+                                                .name = messages[i].topic,
+                                                .rule = bytes_str("export"),
+                                                .bytes = messages[i].payload.len});
+    }
+    flush(t, to, &says);
+    arena_deinit(&mem);
+}
+
+void crossing_send(struct bridges *b, struct context *c, struct turn *t,
+                   const struct topic_message *messages, uint32_t n)
+{
+    for (uint32_t i = 0; i < b->works_n; i++) {
+        struct crossing *x = &b->works[i].crossing;
+        const struct bridge_link *up =
+            b->links ? bridge_links_up(b->links, b->works[i].name) : NULL;
+
+        if (up && x->theirs_n && x->out.out_n && x->sends)
+            send_by(x, c, t, up, messages, n);
+    }
+}
+
+/* ---- in ---- */
+
+void crossing_heard(struct bridges *b, const struct context *c, struct turn *t,
+                    const struct bridge_link *from, struct bytes payload)
+{
+    struct crossing *x = &bridges_work(b, bytes_str(from->name))->crossing;
+    struct crossing_arrived *a = &b->arrived;
+    struct bridge_messages says;
+    struct wire_error err;
+
+    if (members_feature(c->catalog.members) < FEATURE_CROSSING ||
+        bridge_messages_decode(&says, arena_bytes(&a->mem, payload), &a->mem, &err))
+        return;
+    for (uint32_t i = 0; i < says.messages_n; i++) {
+        const struct topic_message *m = &says.messages[i];
+        uint32_t cost = (uint32_t)(m->topic.len + m->payload.len) + OVERHEAD;
+
+        if (!token_bucket_take(&x->in, in_rate, t->now_us, 1, 0) ||
+            !token_bucket_take(&x->in_bytes, in_bytes_rate, t->now_us, cost, 0))
+            break;
+        if (!bridge_may_own(&c->rolebook, bytes_str(from->name), ACCESS_RIGHT_WRITE,
+                            OBJECT_KIND_TOPIC, m->topic))
+            continue;
+        if (a->count == a->room)
+            a->items = mem_grow(a->items, a->room = 2 * a->room + 16, sizeof(*a->items));
+        a->items[a->count++] = (struct crossing_one){
+            .message = *m, .cluster = arena_bytes(&a->mem, bytes_str(from->name))};
+    }
+}
+
+bool crossing_take(struct crossing_arrived *a, const struct topic_message **ret,
+                   struct bytes *ret_cluster)
+{
+    if (a->at == a->count) {
+        if (a->count)
+            arena_reset(&a->mem);
+        a->at = a->count = 0;
+        return false;
+    }
+    *ret = &a->items[a->at].message;
+    *ret_cluster = a->items[a->at++].cluster;
+    return true;
+}

@@ -1,0 +1,15 @@
+#ifndef KITH_CONTROL_HEARING_H
+#define KITH_CONTROL_HEARING_H
+/* Dispatches each frame from another cluster to the module that handles it. */
+#include "core/state/turn.h"
+
+struct bridges;
+struct context;
+struct endpoint_set;
+struct key_store;
+
+/* A frame of another cluster. */
+void hearing_receive(struct bridges *b, const struct endpoint_set *ep, struct key_store *store,
+                     struct context *c, struct turn *t, const struct event_frame *e);
+
+#endif

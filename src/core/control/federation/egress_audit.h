@@ -1,0 +1,36 @@
+#ifndef KITH_CONTROL_EGRESS_AUDIT_H
+#define KITH_CONTROL_EGRESS_AUDIT_H
+/*
+ * A gateway records in the audit log what it sends to another cluster and what it withholds (audit/outflow.h). It does
+ * nothing while the log is off.
+ *
+ * Messages and requested keys are withheld one by one. A service or a part of a realm is withheld continuously: that is
+ * recorded when it starts, when the log is turned on, and once a day, so that every report includes it.
+ */
+#include "core/control/audit/outflow.h"
+#include "core/control/federation/bridge_rows.h"
+
+#define EGRESS_AUDIT_AGAIN (24 * KITH_HOUR)
+#define EGRESS_AUDIT_ROLE                                                                          \
+    "its role" /* in place of a rule: that of the other cluster (bridge_permissions.h) */
+
+struct context;
+
+struct
+    egress_audit_standing { /* what is held back all the time, as last told; a zeroed one is valid */
+    uint64_t digest;
+    int64_t settings_ms;
+    kith_time until_us;
+};
+
+bool egress_audit_is_on(const struct context *c);
+/* Whether what has this digest is to be told now. */
+bool egress_audit_is_due(struct egress_audit_standing *s, const struct context *c,
+                         const struct turn *t, uint64_t digest);
+
+/* The item's cluster and place are filled in. A rule that holds something back is a residency rule's name,
+ * EGRESS_AUDIT_ROLE, or empty: it is not exported. */
+void egress_audit_tell(const struct context *c, const struct turn *t, const struct bridge *to,
+                       struct outflow_item item);
+
+#endif

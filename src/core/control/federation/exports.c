@@ -1,0 +1,258 @@
+#include "core/control/federation/exports.h"
+
+#include "core/control/common/context.h"
+#include "core/control/endpoints/endpoint_set.h"
+#include "core/control/federation/bridge_permissions.h"
+#include "core/control/federation/egress_audit.h"
+#include "core/control/federation/may_leave.h"
+#include "core/state/hash.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define WIRE_PAIRS 64u /* of meta, as in proto/bridge.toml */
+
+static void add_registered(const struct endpoint_set *ep, struct lookup_changes *names)
+{
+    const struct sorted_list *all = &ep->registrations.services;
+    const struct registration *r;
+
+    for (struct sorted_list_place place = {0}; (r = sorted_list_at(all, place)) != NULL;
+         place = sorted_list_next(all, place))
+        lookup_changes_service(names, registration_service(r));
+}
+
+static const struct service_spec *spec_of(const struct context *c, struct bytes name)
+{
+    const struct service *s = catalog_find(&c->catalog, name);
+
+    return s ? service_spec(&c->catalog, s) : NULL;
+}
+
+/* Names that may be meant. Without a * they are those that are written there, and those whose file says so. */
+static void gather(const struct endpoint_set *ep, const struct context *c, const struct bridge *b,
+                   struct lookup_changes *names)
+{
+    const struct content *n;
+    bool all = false;
+
+    names->on = true;
+    for (uint32_t i = 0; i < b->row.exports_n; i++) {
+        struct bytes pattern = b->row.exports[i];
+
+        all = all || (pattern.len && pattern.data[pattern.len - 1] == '*');
+        lookup_changes_service(names, pattern);
+    }
+    NAMES_FOREACH(n, &c->catalog)
+    {
+        const struct service_spec *spec = all ? NULL : spec_of(c, content_key(n));
+
+        if (all || (spec && spec->abroad.to_n))
+            lookup_changes_service(names, content_key(n));
+    }
+    if (all)
+        add_registered(ep, names);
+}
+
+/* Near ones first is another order at each gateway. */
+static int compare_endpoints(const void *a, const void *b)
+{
+    const struct remote_endpoint *x = a, *y = b;
+    int order = ulid_compare(&x->node, &y->node);
+
+    order = order ? order : ulid_compare(&x->instance, &y->instance);
+    order = order ? order : (int)x->port - (int)y->port;
+    return order ? order : bytes_compare(x->port_name, y->port_name);
+}
+
+/* At what address the service is reached on this very host is of no use elsewhere. */
+static const struct pair *public_meta(const struct pair *meta, uint32_t n, uint32_t *ret_n,
+                                      struct arena *mem)
+{
+    struct pair *kept = arena_array(mem, n, sizeof(*kept));
+
+    *ret_n = 0;
+    for (uint32_t i = 0; i < n && *ret_n < WIRE_PAIRS; i++) {
+        if (!bytes_equal_str(meta[i].key, LOOKUP_META_MESH))
+            kept[(*ret_n)++] = meta[i];
+    }
+    return kept;
+}
+
+static struct remote_endpoint told(const struct lookup_endpoint *e, struct arena *mem)
+{
+    struct remote_endpoint ret = {.instance = e->instance,
+                                  .node = e->node,
+                                  .node_name = e->node_name,
+                                  .addr = e->addr,
+                                  .port_name = e->port_name,
+                                  .port = e->port,
+                                  .weight = e->weight,
+                                  .health = e->health,
+                                  .own_tags = e->own_tags,
+                                  .tags = e->tags,
+                                  .tags_n = e->tags_n};
+
+    ret.meta = public_meta(e->meta, e->meta_n, &ret.meta_n, mem);
+    return ret;
+}
+
+/* One with very much meta goes with fewer endpoints rather than not at all. */
+static struct bytes encode(struct remote_service *s, struct arena *mem)
+{
+    struct buf row = {0};
+
+    remote_service_encode(&row, s);
+    while (row.len > BRIDGE_ITEM_ROW_MAX && s->endpoints_n) {
+        s->endpoints_n /= 2;
+        buf_reset(&row);
+        remote_service_encode(&row, s);
+    }
+    struct bytes copy = arena_bytes(mem, buf_bytes(&row));
+
+    buf_deinit(&row);
+    return copy;
+}
+
+/* Endpoints that were registered are no ports of the service's file. */
+static bool is_told(const struct service_spec *spec, const struct lookup_endpoint *e)
+{
+    uint32_t i = 0;
+
+    if (!spec || !spec->abroad.ports_n || e->registration.len)
+        return true;
+    while (i < spec->abroad.ports_n && !bytes_equal(spec->abroad.ports[i], e->port_name))
+        i++;
+    return i < spec->abroad.ports_n;
+}
+
+static struct bytes make_row(const struct lookup_service *from, const struct service_spec *spec,
+                             struct arena *mem)
+{
+    struct arena scratch = {0};
+    struct remote_endpoint *list = arena_array(&scratch, from->endpoints_n, sizeof(*list));
+    struct remote_service s = {.tags = from->tags,
+                               .tags_n = from->tags_n,
+                               .endpoints = list,
+                               .total = from->endpoints_n + from->failing_n,
+                               .mesh = spec ? spec->mesh.kind : MESH_KIND_NONE};
+
+    for (uint32_t i = 0; i < from->endpoints_n; i++) {
+        if (is_told(spec, &from->endpoints[i]))
+            list[s.endpoints_n++] = told(&from->endpoints[i], &scratch);
+    }
+    if (s.endpoints_n)
+        qsort(list, s.endpoints_n, sizeof(*list), compare_endpoints);
+    if (s.endpoints_n > EXPORTS_ENDPOINTS)
+        s.endpoints_n = EXPORTS_ENDPOINTS;
+    s.meta = public_meta(from->meta, from->meta_n, &s.meta_n, &scratch);
+    struct bytes row = encode(&s, mem);
+
+    arena_deinit(&scratch);
+    return row;
+}
+
+void exports_deinit(struct exports *e)
+{
+    arena_deinit(&e->mem);
+    *e = (struct exports){0};
+}
+
+static void add(struct exports *ret, const struct leaving *l, const struct service_spec *spec,
+                const struct lookup_service *says)
+{
+    struct export *e = &ret->items[ret->items_n++];
+
+    e->name = arena_bytes(&ret->mem, leaving_service(l));
+    e->row = make_row(says, spec, &ret->mem);
+    e->hash = hash64_pair(e->name, e->row);
+    e->name_hash = hash64(e->name);
+    ret->digest ^= e->hash;
+}
+
+static void keep(struct exports *ret, struct bytes name, struct bytes rule)
+{
+    ret->kept[ret->held_n] =
+        (struct export_kept){arena_bytes(&ret->mem, name), arena_bytes(&ret->mem, rule)};
+    ret->held[ret->held_n++] = bytes_str(
+        arena_printf(&ret->mem, BYTES_FMT " (" BYTES_FMT ")", BYTES_ARG(name), BYTES_ARG(rule)));
+}
+
+void exports_make(struct exports *ret, const struct endpoint_set *ep, const struct context *c,
+                  const struct bridge *b, const struct residency_row *rules)
+{
+    struct lookup_changes names = {0};
+    struct lookup_service s;
+    struct arena scratch = {0};
+    struct changed_name *n;
+    struct bytes rule;
+
+    exports_deinit(ret);
+    gather(ep, c, b, &names);
+    ret->items = arena_array(&ret->mem, EXPORTS_MAX, sizeof(*ret->items));
+    ret->held = arena_array(&ret->mem, EXPORTS_MAX, sizeof(*ret->held));
+    ret->kept = arena_array(&ret->mem, EXPORTS_MAX, sizeof(*ret->kept));
+    TREE_FOREACH (n, changed_names, &names.names) {
+        const struct service_spec *spec = spec_of(c, n->name);
+        const struct leaving *l = may_leave(n->name, spec, b, rules, &rule, &scratch);
+
+        if (ret->items_n == EXPORTS_MAX || ret->held_n == EXPORTS_MAX)
+            break;
+        bool is_there = l && lookups_find(ep, c, n->name, &s, &scratch);
+
+        if (is_there &&
+            bridge_may(&c->rolebook, b->name, ACCESS_RIGHT_SEE, OBJECT_KIND_SERVICE, n->name))
+            add(ret, l, spec, &s);
+        else if (is_there)
+            keep(ret, n->name, bytes_str(EGRESS_AUDIT_ROLE));
+        else if (rule.len)
+            keep(ret, n->name, rule);
+        arena_reset(&scratch);
+    }
+    arena_deinit(&scratch);
+    lookup_changes_deinit(&names);
+}
+
+struct exports_why exports_explain(const struct endpoint_set *ep, const struct context *c,
+                                   const struct bridge *b, const struct residency_row *rules,
+                                   struct bytes service, struct arena *mem)
+{
+    const struct service_spec *spec = spec_of(c, service);
+    struct exports_why ret = {0};
+    struct lookup_service s;
+
+    ret.may = may_leave(service, spec, b, rules, &ret.rule, mem) != NULL;
+    if (ret.may && lookups_find(ep, c, service, &s, mem)) {
+        for (uint32_t i = 0; i < s.endpoints_n; i++)
+            ret.told += is_told(spec, &s.endpoints[i]);
+    }
+    return ret;
+}
+
+static bool has(const struct bridge_ask *ask, uint64_t hash)
+{
+    uint32_t i = 0;
+
+    while (i < ask->have_n && ask->have[i] != hash)
+        i++;
+    return i < ask->have_n;
+}
+
+void exports_answer(const struct exports *e, const struct bridge_ask *ask, struct bridge_told *ret,
+                    struct arena *mem)
+{
+    struct bridge_item *items = arena_array(mem, e->items_n, sizeof(*items));
+    uint64_t *names = arena_array(mem, e->items_n, sizeof(*names));
+    size_t bytes = 0;
+
+    *ret = (struct bridge_told){.names = names, .names_n = e->items_n, .items = items};
+    for (uint32_t i = 0; i < e->items_n; i++) {
+        const struct export *x = &e->items[i];
+
+        names[i] = x->name_hash;
+        if (has(ask, x->hash) || (bytes && bytes + x->row.len > EXPORTS_FRAME))
+            continue;
+        bytes += x->row.len;
+        items[ret->items_n++] = (struct bridge_item){.name = x->name, .row = x->row};
+    }
+}

@@ -1,0 +1,179 @@
+#include "core/control/federation/may_leave.h"
+
+#include "core/control/catalog/patterns.h"
+#include "core/control/catalog/realm_rows.h"
+#include "core/control/services/bus.h"
+
+#include <string.h>
+
+struct leaving {
+    struct bytes service;
+};
+
+/* EU/DE is in EU; EUROPE is not. */
+static bool is_in(struct bytes place, struct bytes region)
+{
+    return region.len && bytes_starts(place, region) &&
+           (place.len == region.len || place.data[region.len] == '/');
+}
+
+static bool lets_go(const struct residency_rule *rule, struct bytes place)
+{
+    uint32_t i = 0;
+
+    while (i < rule->stay_n && !is_in(place, rule->stay[i]))
+        i++;
+    return i < rule->stay_n;
+}
+
+bool may_leave_by_file(const struct service_spec *spec, struct bytes bridge)
+{
+    return patterns_match(spec->abroad.to, spec->abroad.to_n, bridge);
+}
+
+/* It goes by another name than what residency rules are about. */
+static bool is_drill(const struct service_spec *spec)
+{
+    uint32_t i = 0;
+
+    while (i < spec->env_n && !bytes_equal_str(spec->env[i].key, "KITH_DRILL"))
+        i++;
+    return i < spec->env_n;
+}
+
+static bool is_exported(struct bytes service, const struct service_spec *spec,
+                        const struct bridge *to)
+{
+    return patterns_match(to->row.exports, to->row.exports_n, service) ||
+           (spec && may_leave_by_file(spec, to->name));
+}
+
+const struct leaving *may_leave(struct bytes service, const struct service_spec *spec,
+                                const struct bridge *to, const struct residency_row *rules,
+                                struct bytes *ret_rule, struct arena *mem)
+{
+    *ret_rule = (struct bytes){0};
+    if (service.len > BRIDGE_ITEM_NAME_MAX || memchr(service.data, '@', service.len) ||
+        (spec && is_drill(spec)) || !is_exported(service, spec, to))
+        return NULL;
+    for (uint32_t i = 0; i < rules->rules_n; i++) {
+        const struct residency_rule *rule = &rules->rules[i];
+
+        if (patterns_match(rule->services, rule->services_n, service) &&
+            !lets_go(rule, to->row.place)) {
+            *ret_rule = rule->name;
+            return NULL;
+        }
+    }
+    struct leaving *l = arena_alloc(mem, sizeof(*l));
+
+    l->service = service;
+    return l;
+}
+
+struct bytes may_leave_copy_rule(struct bytes service, struct bytes key, const struct bridge *to,
+                                 const struct residency_row *rules)
+{
+    for (uint32_t i = 0; i < rules->rules_n; i++) {
+        const struct residency_rule *rule = &rules->rules[i];
+        bool about = service.len ? patterns_match(rule->services, rule->services_n, service)
+                                 : prefixes_match(rule->keys, rule->keys_n, key);
+
+        if (about && !lets_go(rule, to->row.place))
+            return rule->name;
+    }
+    return (struct bytes){0};
+}
+
+struct bytes leaving_service(const struct leaving *l)
+{
+    return l->service;
+}
+
+bool may_leave_key(struct bytes key, const struct bridge *to, const struct residency_row *rules)
+{
+    return prefixes_match(to->row.keys, to->row.keys_n, key) &&
+           !bytes_starts(key, bytes_str(REALM_DRILL_KEYS)) &&
+           !may_leave_copy_rule(/* service= */ (struct bytes){0}, key, to, rules).len;
+}
+
+/* Streams and queues share their names, so a rule holds whichever of the two it calls one. */
+struct bytes may_leave_messages_rule(struct bytes name, const struct bridge *to,
+                                     const struct residency_row *rules)
+{
+    for (uint32_t i = 0; i < rules->rules_n; i++) {
+        const struct residency_rule *rule = &rules->rules[i];
+
+        if ((patterns_match(rule->streams, rule->streams_n, name) ||
+             patterns_match(rule->queues, rule->queues_n, name)) &&
+            !lets_go(rule, to->row.place))
+            return rule->name;
+    }
+    return (struct bytes){0};
+}
+
+bool may_leave_messages(struct bytes name, bool queue, const struct bridge *to,
+                        const struct residency_row *rules)
+{
+    return bus_stream_may_cross(name) &&
+           (queue ? patterns_match(to->row.queues, to->row.queues_n, name)
+                  : patterns_match(to->row.streams, to->row.streams_n, name)) &&
+           !may_leave_messages_rule(name, to, rules).len;
+}
+
+static void add_patterns(struct pattern **list, uint32_t *n, const struct bytes *texts,
+                         uint32_t texts_n, struct arena *mem)
+{
+    struct pattern *all = arena_array(mem, *n + texts_n, sizeof(*all));
+
+    if (*n)
+        memcpy(all, *list, *n * sizeof(*all));
+    for (uint32_t i = 0; i < texts_n; i++)
+        *n += !pattern_parse(&all[*n], texts[i]);
+    *list = all;
+}
+
+void may_leave_topics(const struct bridge *to, const struct residency_row *rules,
+                      struct leaving_topics *ret, struct arena *mem)
+{
+    *ret = (struct leaving_topics){0};
+    if (!to->row.topics_n)
+        return;
+    add_patterns(&ret->out, &ret->out_n, to->row.topics, to->row.topics_n, mem);
+    for (uint32_t i = 0; i < rules->rules_n; i++) {
+        const struct residency_rule *rule = &rules->rules[i];
+
+        if (rule->topics_n && !lets_go(rule, to->row.place))
+            add_patterns(&ret->kept, &ret->kept_n, rule->topics, rule->topics_n, mem);
+    }
+}
+
+static bool any_match(const struct pattern *list, uint32_t n, const struct topic *topic)
+{
+    uint32_t i = 0;
+
+    while (i < n && !pattern_match(&list[i], topic))
+        i++;
+    return i < n;
+}
+
+bool may_leave_topic(const struct leaving_topics *l, const struct topic *topic)
+{
+    return any_match(l->out, l->out_n, topic) && !any_match(l->kept, l->kept_n, topic);
+}
+
+struct bytes may_leave_topic_rule(const struct topic *topic, const struct bridge *to,
+                                  const struct residency_row *rules)
+{
+    struct pattern pattern;
+
+    for (uint32_t i = 0; i < rules->rules_n; i++) {
+        const struct residency_rule *rule = &rules->rules[i];
+
+        for (uint32_t k = 0; k < rule->topics_n && !lets_go(rule, to->row.place); k++) {
+            if (!pattern_parse(&pattern, rule->topics[k]) && pattern_match(&pattern, topic))
+                return rule->name;
+        }
+    }
+    return (struct bytes){0};
+}

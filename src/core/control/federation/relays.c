@@ -1,0 +1,273 @@
+#include "core/control/federation/relays.h"
+
+#include "core/control/catalog/service_status.h"
+#include "core/control/common/context.h"
+#include "core/control/endpoints/endpoint_set.h"
+#include "core/control/federation/bridge_permissions.h"
+#include "core/control/federation/bridge_state.h"
+#include "core/control/federation/bridges.h"
+#include "core/control/federation/gateways.h"
+#include "core/state/hash.h"
+#include "lib/base/default_ports.h"
+#include "lib/base/variables.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+void relays_deinit(struct relays *r)
+{
+    arena_deinit(&r->mem);
+}
+
+/* ---- what service files say ---- */
+
+static bool has(const struct bytes *list, uint32_t n, struct bytes name)
+{
+    uint32_t i = 0;
+
+    while (i < n && !bytes_equal(list[i], name))
+        i++;
+    return i < n;
+}
+
+static void add_call(struct relays *r, struct bytes bridge)
+{
+    if (!has(r->calls, r->calls_n, bridge) && r->calls_n < BRIDGES_MAX)
+        r->calls[r->calls_n++] = arena_bytes(&r->mem, bridge);
+}
+
+static void read_text(struct relays *r, struct bytes text)
+{
+    struct variable v = {0};
+
+    while (variable_next(text, v.end, &v)) {
+        const uint8_t *at = v.arg.len ? memchr(v.arg.data, '@', v.arg.len) : NULL;
+
+        if (v.closed && at && bytes_equal_str(v.name, "mesh"))
+            add_call(r, bytes_of(at + 1, (size_t)(v.arg.data + v.arg.len - at - 1)));
+    }
+}
+
+static void read_spec(struct relays *r, const struct service_spec *spec)
+{
+    for (uint32_t i = 0; i < spec->argv_n; i++)
+        read_text(r, spec->argv[i]);
+    for (uint32_t i = 0; i < spec->env_n; i++)
+        read_text(r, spec->env[i].value);
+    for (uint32_t i = 0; i < spec->files_n; i++)
+        read_text(r, spec->files[i].text);
+}
+
+/* Others call it, so they are sent there while it is stopped, too. */
+static void read_failover(struct relays *r, const struct service_spec *spec)
+{
+    for (uint32_t i = 0; i < spec->abroad.failover_n && spec->mesh.kind != MESH_KIND_NONE; i++)
+        add_call(r, spec->abroad.failover[i]);
+}
+
+bool relays_calls(struct relays *r, const struct context *c, struct bytes bridge)
+{
+    struct service *s;
+
+    if (!r->read) {
+        arena_reset(&r->mem);
+        r->calls = arena_array(&r->mem, BRIDGES_MAX, sizeof(*r->calls));
+        r->calls_n = 0;
+        SERVICES_FOREACH(s, &c->catalog)
+        {
+            const struct service_spec *spec = service_spec(&c->catalog, s);
+
+            if (spec && service_active(&c->catalog, s))
+                read_spec(r, spec);
+            if (spec && service_kept(&c->catalog, s))
+                read_failover(r, spec);
+        }
+        r->read = true;
+    }
+    return has(r->calls, r->calls_n, bridge) || has(r->calls, r->calls_n, bytes_str(FAILOVER_NEAR));
+}
+
+/* ---- who is who ---- */
+
+static void open_authority(struct mesh_authority *ret, struct bridges *b, const struct turn *t)
+{
+    struct curve_pair gate;
+
+    (void)bridges_gate(b, t, &gate); /* b->ring is that of now */
+    mesh_authority_derive(ret, &t->post->cluster, &b->ring);
+    keys_wipe(&gate, sizeof(gate));
+}
+
+const struct mesh_authority_row *relays_authority(struct bridges *b, const struct turn *t,
+                                                  struct arena *mem)
+{
+    struct mesh_authority_row *row = arena_alloc(mem, sizeof(*row));
+    struct mesh_authority own;
+
+    open_authority(&own, b, t);
+    mesh_authority_tell(row, &own, &t->post->cluster, &own.pair, mem);
+    keys_wipe(&own, sizeof(own));
+    return row;
+}
+
+/* ---- what the mesh of this host is to do ---- */
+
+static bool is_called_here(const struct context *c, struct bytes bridge)
+{
+    struct bytes name = {0};
+
+    while ((name = mesh_addresses_next(c->mesh, name)).len) {
+        const uint8_t *at = memchr(name.data, '@', name.len);
+
+        if (at && bytes_equal(bytes_of(at + 1, (size_t)(name.data + name.len - at - 1)), bridge))
+            return true;
+    }
+    return false;
+}
+
+/* The gateways of this cluster that carry it, and know how to hand calls on. */
+static void find_gates(struct relayed_way *way, const struct context *c, const struct turn *t,
+                       struct arena *mem)
+{
+    struct bridge_state_row says;
+
+    for (const struct member *m = members_first(c->catalog.members);
+         m && way->gates_n < RELAYED_VIA; m = members_next(c->catalog.members, m)) {
+        if (m->row && m->row->feature >= FEATURE_RELAYS &&
+            bridge_state_of(t, m, way->bridge, &says, mem) && says.up)
+            way->gates[way->gates_n++] =
+                (struct relayed_gate){.node = m->id, .host = arena_bytes(mem, m->row->host)};
+    }
+}
+
+static void add_gateways(struct relay_way *way, const struct bridge *of, struct arena *mem)
+{
+    struct bytes *list = arena_array(mem, of->row.gateways_n, sizeof(*list));
+
+    way->gateways = list;
+    for (uint32_t i = 0; i < of->row.gateways_n; i++) {
+        list[way->gateways_n] = gateways_relay(of->row.gateways[i], mem);
+        way->gateways_n += list[way->gateways_n].len > 0;
+    }
+}
+
+static int by_name(const void *a, const void *b)
+{
+    const struct bytes *x = a, *y = b;
+
+    return bytes_compare(*x, *y);
+}
+
+/* One service may be called from several clusters. */
+static void serve(struct relayed *r, struct relay_way *way, const struct context *c,
+                  struct bytes bridge, const struct exports *e)
+{
+    struct bytes *list = arena_array(&r->mem, e->items_n, sizeof(*list));
+    struct bytes *all = arena_array(&r->mem, r->served_n + e->items_n, sizeof(*all));
+
+    if (r->served_n)
+        memcpy(all, r->served, r->served_n * sizeof(*all));
+    r->served = all;
+    way->services = list;
+    for (uint32_t i = 0; i < e->items_n; i++) {
+        struct bytes name = arena_bytes(&r->mem, e->items[i].name);
+
+        if (!bridge_may(&c->rolebook, bridge, ACCESS_RIGHT_WRITE, OBJECT_KIND_SERVICE, name))
+            continue;
+        list[way->services_n++] = name;
+        if (!has(all, r->served_n, name))
+            all[r->served_n++] = name;
+    }
+    if (r->served_n > 1)
+        qsort(all, r->served_n, sizeof(*all), by_name);
+}
+
+/* True: the shell needs to know of this bridge. */
+static bool look_at(struct bridges *b, struct relayed *r, struct relay_way *way, struct context *c,
+                    const struct turn *t, const struct bridge *of)
+{
+    bool gateway = gateways_rank(c->catalog.members, of->name, &c->self) < GATEWAYS_CARRIERS;
+    bool called = is_called_here(c, of->name);
+    struct bridge_state_row says = {0};
+    const struct member *self = members_get(c->catalog.members, &c->self);
+
+    if (!of->row.relay || ulid_is_zero(&of->row.cluster))
+        return false;
+    *way = (struct relay_way){.cluster = of->row.cluster, .authority = *of->row.relay};
+    if (gateway && relays_calls(&b->relays, c, of->name))
+        add_gateways(way, of, &r->mem);
+    if (self && bridge_state_of(t, self, of->name, &says, &r->mem) && says.relays)
+        serve(r, way, c, of->name, bridges_exports(b, of->name));
+    if (called) {
+        struct relayed_way *to = &r->ways[r->ways_n++];
+
+        *to = (struct relayed_way){.bridge = arena_bytes(&r->mem, of->name),
+                                   .cluster = of->row.cluster};
+        find_gates(to, c, t, &r->mem);
+    }
+    return called || way->gateways_n || says.relays;
+}
+
+static void tell(struct bridges *b, struct endpoint_set *ep, struct context *c, struct turn *t,
+                 struct relayed *now, const struct effect_mesh_relay *says)
+{
+    struct effect effect = {.kind = EFFECT_MESH_RELAY, .mesh_relay = *says};
+    struct buf text = {0};
+
+    effect_mesh_relay_encode(&text, says);
+    for (uint32_t i = 0; i < now->ways_n; i++) {
+        for (uint32_t k = 0; k < now->ways[i].gates_n; k++)
+            buf_append(&text, now->ways[i].gates[k].host.data, now->ways[i].gates[k].host.len);
+    }
+    uint64_t hash = hash64(buf_bytes(&text));
+
+    keys_wipe(text.data, text.len);
+    buf_deinit(&text);
+    if (hash == b->relays.told) {
+        relayed_deinit(now);
+        return;
+    }
+    b->relays.told = hash;
+    uint64_t before = effects_wait(t->out, 0); /* as lookups, which speak of it */
+
+    effects_add(t->out, &effect);
+    effects_wait(t->out, before);
+    relayed_touch(ep, c); /* those that are no more, */
+    relayed_deinit(&ep->relayed);
+    ep->relayed = *now;
+    relayed_touch(ep, c); /* and those that are new */
+}
+
+void relays_settle(struct bridges *b, struct endpoint_set *ep, struct context *c, struct turn *t,
+                   const struct bridge *list, uint32_t n)
+{
+    struct relayed now = {0};
+    struct relay_way *ways = arena_array(&now.mem, n, sizeof(*ways));
+    struct effect_mesh_relay says = {.ways = ways};
+    struct mesh_authority own;
+    bool gateway = false;
+
+    now.ways = arena_array(&now.mem, n, sizeof(*now.ways));
+    for (uint32_t i = 0; i < n; i++) {
+        struct relay_way *way = &ways[says.ways_n];
+
+        if (!look_at(b, &now, way, c, t, &list[i]))
+            continue;
+        says.ways_n++;
+        gateway = gateway || way->gateways_n || way->services_n;
+    }
+    now.carries = says.ways_n > 0;
+    if (!now.carries && !ep->relayed.carries) {
+        relayed_deinit(&now);
+        return;
+    }
+    open_authority(&own, b, t);
+    says.cluster = t->post->cluster;
+    says.secret = own.seed;
+    says.port = PORT_RELAY;
+    if (gateway)
+        says.bind = bytes_str(c->host.bind);
+    tell(b, ep, c, t, &now, &says);
+    keys_wipe(&own, sizeof(own));
+    keys_wipe(&says, sizeof(says));
+}

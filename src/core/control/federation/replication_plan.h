@@ -1,0 +1,28 @@
+#ifndef KITH_CONTROL_REPLICATION_PLAN_H
+#define KITH_CONTROL_REPLICATION_PLAN_H
+/*
+ * Which streams and queues cross which bridge (replication.h), according to exports, realms, roles and residency rules.
+ * The rules of a cluster that sends to another cluster's queue apply too, and may name it as QUEUE or QUEUE@CLUSTER.
+ */
+#include "core/control/federation/replication.h"
+#include "core/wire/gen/parcel.h"
+
+enum replication_verdict {
+    REPLICATION_CROSSES,
+    REPLICATION_WAITS, /* the two clusters do not agree about a realm at the moment: nothing follows from that */
+    REPLICATION_ENDED, /* it is not exported, or has to stay */
+};
+
+/* Of a lane, either way; `home`: this cluster is the home of the stream or queue. */
+enum replication_verdict replication_plan_evaluate(const struct context *c, const struct turn *t,
+                                                   const struct bridge *with, enum parcel_lane lane,
+                                                   struct bytes name, bool home);
+
+/* Streams or queues are exported, or belong to a realm. */
+bool replication_plan_wanted(const struct turn *t);
+
+/* Message plan_parcels. */
+void replication_plan_answer(struct replication *p, const struct context *c, struct turn *t,
+                             const struct incoming *in);
+
+#endif

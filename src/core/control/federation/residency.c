@@ -1,0 +1,86 @@
+#include "core/control/federation/residency.h"
+
+#include "core/control/common/context.h"
+#include "core/control/common/reply.h"
+#include "core/pki/keys.h"
+
+void residency_read(const struct turn *t, struct residency_row *ret, struct arena *mem)
+{
+    const struct row *row = state_get(t->state, TABLE_ID_CLUSTER, bytes_str(RESIDENCY_KEY));
+    struct wire_error err;
+
+    if (!row || residency_row_decode(ret, arena_bytes(mem, row->value), mem, &err))
+        *ret = (struct residency_row){0};
+}
+
+struct bytes residency_place(const struct signed_part *place, const struct ulid *cluster,
+                             const struct key32 *issuer, struct arena *mem)
+{
+    struct place_body says;
+    struct wire_error err;
+
+    if (!place || !keys_verify(place->signature, RESIDENCY_CONTEXT, place->body, issuer) ||
+        place_body_decode(&says, place->body, mem, &err) || !ulid_equal(&says.cluster, cluster))
+        return (struct bytes){0};
+    return says.place;
+}
+
+void residency_answer(struct turn *t, const struct incoming *in)
+{
+    struct arena mem = {0};
+    struct residency_row row;
+    struct buf out = {0};
+
+    residency_read(t, &row, &mem);
+    struct residency says = {.rules = row.rules, .rules_n = row.rules_n};
+
+    if (t->ring)
+        says.place = residency_place(row.place, &t->post->cluster, &t->ring->issuer, &mem);
+    residency_encode(&out, &says);
+    reply_send(t, in, WIRE_RESIDENCY, &out);
+    buf_deinit(&out);
+    arena_deinit(&mem);
+}
+
+void residency_put(struct context *c, struct turn *t, const struct incoming *in)
+{
+    struct arena mem = {0};
+    struct put_residency request;
+    struct residency_row row;
+    struct wire_error err;
+    struct buf value = {0}, out = {0};
+
+    residency_read(t, &row, &mem);
+    if (put_residency_decode(&request, in->payload, &mem, &err)) {
+        reply_bad(t, in, &err);
+    } else if (request.place &&
+               (!t->ring ||
+                !residency_place(request.place, &t->post->cluster, &t->ring->issuer, &mem).len)) {
+        turn_fail(
+            t, in, FAIL_CODE_REJECTED,
+            "this location was not signed with this cluster's keys (cluster.keys in the operator's directory)");
+    } else {
+        if (request.place) {
+            row.place = request.place;
+        } else {
+            row.rules = request.rules;
+            row.rules_n = request.rules_n;
+        }
+        residency_row_encode(&value, &row);
+        struct done says = {
+            .text = bytes_str(
+                request.place
+                    ? "other clusters receive this cluster's location"
+                    : "exports that the residency rules forbid are now withdrawn from other clusters")};
+
+        done_encode(&out, &says);
+        if (context_put(c, t, TABLE_ID_CLUSTER, bytes_str(RESIDENCY_KEY), buf_bytes(&value),
+                        /* major= */ 0))
+            turn_fail(t, in, FAIL_CODE_NOT_READY, "this host cannot store the change now");
+        else
+            turn_reply(t, in, WIRE_DONE, buf_bytes(&out), state_unstored(t->state));
+    }
+    buf_deinit(&value);
+    buf_deinit(&out);
+    arena_deinit(&mem);
+}

@@ -1,0 +1,26 @@
+#ifndef KITH_CONTROL_RESIDENCY_H
+#define KITH_CONTROL_RESIDENCY_H
+/*
+ * This cluster's location, as its issuer certifies it, and the rules that restrict data to clusters in certain
+ * locations (may_leave.h). Both are in one row of table cluster, with the key `residency`. The location is signed, so
+ * no single member can claim a different one to other clusters.
+ */
+#include "core/control/federation/bridge_rows.h"
+
+#define RESIDENCY_KEY     "residency"
+#define RESIDENCY_CONTEXT "kith place" /* of the signature */
+
+struct context;
+
+/* Empty when there is none; all of it is in mem. */
+void residency_read(const struct turn *t, struct residency_row *ret, struct arena *mem);
+
+/* The place that a cluster's issuer signed; empty: it did not, or this is no such statement. */
+struct bytes residency_place(const struct signed_part *place, const struct ulid *cluster,
+                             const struct key32 *issuer, struct arena *mem);
+
+/* Messages get_residency and put_residency. */
+void residency_answer(struct turn *t, const struct incoming *in);
+void residency_put(struct context *c, struct turn *t, const struct incoming *in);
+
+#endif

@@ -1,0 +1,20 @@
+#ifndef KITH_CONTROL_REVOKED_H
+#define KITH_CONTROL_REVOKED_H
+/*
+ * A node whose key was revoked can no longer act for its cluster, also towards other clusters. Gateways send the list
+ * of these nodes, and the other side stores it in the bridge's row. Revocation is permanent, so the list only grows. It
+ * has at most REVOKED_MAX entries, the first ones by key.
+ */
+#include "core/control/federation/bridge_rows.h"
+
+#define REVOKED_MAX 256u
+
+/* Those of this cluster; room for REVOKED_MAX. */
+uint32_t revoked_own(const struct turn *t, struct ulid *ret);
+
+bool revoked_has(const struct bridge *b, const struct ulid *node);
+/* The other side said so: writes those that are new. */
+void revoked_take(struct context *c, struct turn *t, struct bytes bridge, const struct ulid *nodes,
+                  uint32_t n);
+
+#endif

@@ -1,0 +1,103 @@
+#include "core/control/federation/standby/drills.h"
+
+#include "core/control/catalog/service_status.h"
+#include "core/control/common/context.h"
+
+#define SECONDS(ms) (long long)(((ms) + 999) / 1000)
+
+static void remove_service(struct context *c, struct turn *t, const struct service *s,
+                           struct arena *mem)
+{
+    struct ulid id = s->id;
+    struct service_row row = s->row;
+    struct buf value = {0};
+
+    row.name = arena_bytes(mem, row.name);
+    row.desired = DESIRED_REMOVED;
+    service_row_encode(&value, &row);
+    (void)context_put(c, t, TABLE_ID_SERVICE, ulid_bytes(&id), buf_bytes(&value), /* major= */ 0);
+    buf_deinit(&value);
+}
+
+void drills_drop_keys(struct context *c, struct turn *t, const struct realm *of)
+{
+    struct arena mem = {0};
+
+    for (uint32_t i = 0; i < of->row.keys_n; i++) {
+        struct bytes prefix =
+            bytes_str(arena_printf(&mem, REALM_DRILL_KEYS BYTES_FMT, BYTES_ARG(of->row.keys[i])));
+        const struct row *row = state_first(t->state, TABLE_ID_KEY, prefix);
+
+        while (row) {
+            struct bytes key = arena_bytes(&mem, row->key);
+
+            row = state_next(t->state, row, prefix);
+            (void)context_delete(c, t, TABLE_ID_KEY, key, /* major= */ 0);
+        }
+    }
+    arena_deinit(&mem);
+}
+
+/* How many services it has; `ends`: these go. *ret_well: all have all that they are to have. */
+static uint32_t look(struct context *c, struct turn *t, const struct realm *of, bool ends,
+                     bool *ret_well)
+{
+    struct arena mem = {0};
+    struct service *s;
+    uint32_t n = 0;
+    struct ulid *list = arena_array(&mem, c->catalog.known, sizeof(*list));
+
+    *ret_well = true;
+    SERVICES_FOREACH(s, &c->catalog)
+    {
+        if (!s->known || !realm_drills(&of->row, s->row.name))
+            continue;
+        *ret_well = *ret_well && service_healthy(&c->catalog, s) >= service_wanted(&c->catalog, s);
+        list[n++] = s->id;
+    }
+    for (uint32_t i = 0; i < n && ends; i++) {
+        const struct service *one = catalog_get(&c->catalog, &list[i]);
+
+        if (one && one->row.desired != DESIRED_REMOVED)
+            remove_service(c, t, one, &mem);
+    }
+    arena_deinit(&mem);
+    return n;
+}
+
+kith_time drills_settle(struct context *c, struct turn *t, struct realm *of)
+{
+    struct realm_row *r = &of->row;
+    int64_t now_ms = t->wall_us / KITH_MS;
+    bool well;
+
+    if (!r->drill_until_ms)
+        return KITH_NEVER;
+    bool ends = r->active || r->kept || now_ms >= r->drill_until_ms;
+    uint32_t n = look(c, t, of, ends, &well);
+
+    if (!ends && n && well && !r->drill_took_ms) {
+        r->drill_took_ms = (uint64_t)(now_ms - r->drill_ms) + 1;
+        effect_log(t->out, LOG_INFO_,
+                   "realm " BYTES_FMT ": in the drill all services were healthy after %lld s",
+                   BYTES_ARG(of->name), SECONDS(now_ms - r->drill_ms));
+    }
+    if (ends && !n) {
+        drills_drop_keys(c, t, of);
+        r->drill_until_ms = 0;
+    }
+    return ends ? KITH_NEVER : t->now_us + (r->drill_until_ms - now_ms) * KITH_MS;
+}
+
+struct bytes drills_told(const struct realm_row *r, struct arena *mem)
+{
+    if (!r->drill_ms)
+        return (struct bytes){0};
+    const char *now = r->drill_until_ms ? "in progress: " : "";
+
+    if (r->drill_took_ms)
+        return bytes_str(arena_printf(mem, "%sall healthy after %lld s, with a copy %lld s old",
+                                      now, SECONDS((int64_t)r->drill_took_ms - 1),
+                                      SECONDS((int64_t)r->drill_behind_ms)));
+    return bytes_str(arena_printf(mem, "%snot all %s healthy", now, now[0] ? "are" : "became"));
+}

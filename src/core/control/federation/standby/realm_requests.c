@@ -1,0 +1,407 @@
+#include "core/control/federation/standby/realm_requests.h"
+
+#include "core/auth/access_text.h"
+#include "core/control/catalog/leases.h"
+#include "core/control/catalog/patterns.h"
+#include "core/control/common/context.h"
+#include "core/control/common/reply.h"
+#include "core/control/federation/bridge_state.h"
+#include "core/control/federation/standby/drills.h"
+#include "core/control/federation/standby/realms.h"
+#include "core/control/federation/standby/takeover_check.h"
+#include "core/control/services/bus.h"
+
+static void finish(struct context *c, struct turn *t, const struct incoming *in,
+                   const struct realm *of, const char *text)
+{
+    struct done says = {.text = bytes_str(text)};
+    struct buf out = {0};
+
+    done_encode(&out, &says);
+    if (realms_put(c, t, of))
+        turn_fail(t, in, FAIL_CODE_NOT_READY, "this host cannot store the change now");
+    else
+        turn_reply(t, in, WIRE_DONE, buf_bytes(&out), state_unstored(t->state));
+    buf_deinit(&out);
+}
+
+static bool find(struct turn *t, const struct incoming *in, struct bytes name, struct realm *ret,
+                 struct arena *mem)
+{
+    if (realm_rows_find(t->state, name, ret, mem))
+        return true;
+    turn_fail(t, in, FAIL_CODE_NOT_FOUND, "there is no realm " BYTES_FMT ": see `kith standby`",
+              BYTES_ARG(name));
+    return false;
+}
+
+/* ---- which there are ---- */
+
+typedef bool matcher(const struct bytes *patterns, uint32_t n, struct bytes text);
+
+/* The first of these that one of the others has in it, or the other way round; len 0: none. */
+static struct bytes common(matcher *match, const struct bytes *a, uint32_t a_n,
+                           const struct bytes *b, uint32_t b_n)
+{
+    for (uint32_t i = 0; i < a_n; i++) {
+        if (match(b, b_n, a[i]))
+            return a[i];
+    }
+    for (uint32_t i = 0; i < b_n; i++) {
+        if (match(a, a_n, b[i]))
+            return b[i];
+    }
+    return (struct bytes){0};
+}
+
+/* What is meant twice would have two active clusters. */
+static const char *overlap(const struct turn *t, const struct put_realm *request, struct arena *mem)
+{
+    struct row row = {0};
+    struct realm other;
+
+    while (realm_rows_next(t->state, &row, &other, mem)) {
+        if (bytes_equal(other.name, request->name))
+            continue;
+        struct bytes both = common(patterns_match, request->services, request->services_n,
+                                   other.row.services, other.row.services_n);
+
+        if (!both.len)
+            both = common(prefixes_match, request->keys, request->keys_n, other.row.keys,
+                          other.row.keys_n);
+        if (!both.len)
+            both = common(patterns_match, request->queues, request->queues_n, other.row.queues,
+                          other.row.queues_n);
+        if (!both.len)
+            both = common(patterns_match, request->roles, request->roles_n, other.row.roles,
+                          other.row.roles_n);
+        if (both.len)
+            return arena_printf(mem, BYTES_FMT " belongs to the realm " BYTES_FMT " already",
+                                BYTES_ARG(both), BYTES_ARG(other.name));
+    }
+    return NULL;
+}
+
+static bool is_for_copies(struct bytes roles)
+{
+    bool all = roles.len && roles.data[roles.len - 1] == '*';
+    struct bytes name = bytes_of(roles.data, roles.len - all);
+
+    if (bytes_starts(name, bytes_str(ROLEBOOK_BRIDGE)))
+        return false;
+    if (all)
+        return !name.len || rolebook_ready_made_named(name) || !access_check_role_name(name);
+    return !access_check_role_name(name) && !bytes_equal_str(name, ROLEBOOK_ANONYMOUS);
+}
+
+/* NULL: it can be. */
+static const char *refusal(const struct context *c, const struct turn *t,
+                           const struct put_realm *request, struct arena *mem)
+{
+    struct bridge with;
+
+    if (members_feature(c->catalog.members) < FEATURE_REALMS)
+        return "some hosts run a version without realms: upgrade them first";
+    if (!bridge_name_ok(request->name))
+        return "a realm's name is 1 to 16 lower case letters, digits and inner hyphens";
+    if (!bridge_rows_find(t, request->bridge, &with, mem) || ulid_is_zero(&with.row.cluster))
+        return arena_printf(mem, "there is no bridge " BYTES_FMT ": see `kith bridges`",
+                            BYTES_ARG(request->bridge));
+    if (!request->stands_by && !request->services_n && !request->keys_n && !request->queues_n &&
+        !request->roles_n)
+        return "specify what to replicate: --services, --keys, --queues, --roles, or several of them";
+    for (uint32_t i = 0; i < request->keys_n; i++) {
+        if (!request->keys[i].len)
+            return "--keys takes a key prefix, such as shop/";
+    }
+    for (uint32_t i = 0; i < request->queues_n; i++) {
+        if (!bus_stream_may_cross(request->queues[i]))
+            return arena_printf(
+                mem,
+                "--queues " BYTES_FMT
+                ": write the full name of a queue that was created in this cluster with `kith queue new`",
+                BYTES_ARG(request->queues[i]));
+    }
+    for (uint32_t i = 0; i < request->roles_n; i++) {
+        if (!is_for_copies(request->roles[i]))
+            return arena_printf(
+                mem,
+                "--roles " BYTES_FMT
+                ": write the name of a role that you have applied, or a prefix followed by *; anonymous and bridge:NAME are local to each cluster",
+                BYTES_ARG(request->roles[i]));
+    }
+    if (request->third.len && request->stands_by)
+        return "the other cluster chooses the voting cluster: use --auto with `kith standby new` there";
+    if (request->third.len &&
+        (bytes_equal(request->third, request->bridge) ||
+         !bridge_rows_find(t, request->third, &with, mem) || ulid_is_zero(&with.row.cluster)))
+        return "--auto: two clusters cannot distinguish a network partition from an outage, so a third must vote: name one that has a bridge to both";
+    return overlap(t, request, mem);
+}
+
+/* What its services have been given beyond the clock: there was such a realm before. */
+static uint64_t fence_of(const struct context *c, const struct turn *t,
+                         const struct put_realm *request)
+{
+    uint64_t now_ms = (uint64_t)(t->wall_us / KITH_MS), most = now_ms;
+    struct lease_known *lease;
+
+    TREE_FOREACH (lease, lease_tree, (struct lease_tree *)(uintptr_t)&c->catalog.leases.tree) {
+        const struct service *s = catalog_get(&c->catalog, &lease->service);
+
+        if (s && s->known && patterns_match(request->services, request->services_n, s->row.name) &&
+            lease->row.fence > most)
+            most = lease->row.fence;
+    }
+    return most - now_ms;
+}
+
+void realm_put(struct context *c, struct turn *t, const struct incoming *in)
+{
+    struct arena mem = {0};
+    struct put_realm request;
+    struct wire_error err;
+    struct realm of;
+
+    if (put_realm_decode(&request, in->payload, &mem, &err)) {
+        reply_bad(t, in, &err);
+        arena_deinit(&mem);
+        return;
+    }
+    bool there = realm_rows_find(t->state, request.name, &of, &mem);
+    const char *why = refusal(c, t, &request, &mem);
+
+    if (!why && there && of.row.epoch &&
+        (request.stands_by || !realm_is_here(&of.row) ||
+         !bytes_equal(of.row.bridge, request.bridge)))
+        why = "the realm already exists: remove it first with `kith standby rm`";
+    if (why) {
+        turn_fail(t, in, FAIL_CODE_REJECTED, "%s", why);
+    } else if (request.stands_by) {
+        of = (struct realm){.name = request.name, .row = {.bridge = request.bridge}};
+        finish(c, t, in, &of,
+               "this cluster becomes the standby as soon as the other cluster defines the realm");
+    } else {
+        if (!there) /* later than any that there was */
+            of = (struct realm){.name = request.name,
+                                .row = {.bridge = request.bridge,
+                                        .active = true,
+                                        .since_ms = t->wall_us / KITH_MS,
+                                        .epoch = (uint64_t)(t->wall_us / KITH_MS),
+                                        .fence = fence_of(c, t, &request)}};
+        of.row.services = request.services;
+        of.row.services_n = request.services_n;
+        of.row.keys = request.keys;
+        of.row.keys_n = request.keys_n;
+        of.row.queues = request.queues;
+        of.row.queues_n = request.queues_n;
+        of.row.roles = request.roles;
+        of.row.roles_n = request.roles_n;
+        of.row.armed = of.row.armed && bytes_equal(of.row.third, request.third);
+        of.row.lapsed = of.row.lapsed && of.row.armed;
+        of.row.third = request.third;
+        finish(c, t, in, &of,
+               "replication starts as soon as the other cluster becomes the standby");
+    }
+    arena_deinit(&mem);
+}
+
+/* Without the row they would run. */
+static void stop_copies(struct context *c, struct turn *t, const struct realm *of,
+                        struct arena *mem)
+{
+    struct row row = {0};
+    struct service_row says;
+    struct wire_error err;
+    struct buf value = {0};
+
+    while (state_walk(t->state, TABLE_ID_SERVICE, &row)) {
+        if (service_row_decode(&says, row.value, mem, &err) || says.desired != DESIRED_RUNNING ||
+            !realm_has(&of->row, says.name))
+            continue;
+        says.desired = DESIRED_STOPPED;
+        buf_reset(&value);
+        service_row_encode(&value, &says);
+        (void)context_put(c, t, TABLE_ID_SERVICE, arena_bytes(mem, row.key), buf_bytes(&value),
+                          /* major= */ 0);
+    }
+    buf_deinit(&value);
+}
+
+void realm_drop(struct context *c, struct turn *t, const struct incoming *in)
+{
+    struct arena mem = {0};
+    struct drop_realm request;
+    struct wire_error err;
+    struct buf out = {0};
+    struct realm of;
+
+    if (drop_realm_decode(&request, in->payload, &mem, &err)) {
+        reply_bad(t, in, &err);
+    } else if (find(t, in, request.name, &of, &mem)) {
+        bool here = realm_is_here(&of.row);
+        struct done says = {
+            .text = bytes_str(
+                here
+                    ? "replication has stopped; everything here keeps running"
+                    : "replication has stopped; the copy is still here, and its services are stopped")};
+
+        if (!here)
+            stop_copies(c, t, &of, &mem);
+        done_encode(&out, &says);
+        /* Before whatever a gateway, which has not heard of it, writes in this moment. */
+        if (context_delete(c, t, TABLE_ID_REALM, of.name,
+                           state_major(t->state, TABLE_ID_REALM, of.name) + 1))
+            turn_fail(t, in, FAIL_CODE_NOT_READY, "this host cannot store the change now");
+        else
+            turn_reply(t, in, WIRE_DONE, buf_bytes(&out), state_unstored(t->state));
+    }
+    buf_deinit(&out);
+    arena_deinit(&mem);
+}
+
+/* ---- who is active ---- */
+
+static void take_lost(struct context *c, struct turn *t, const struct incoming *in,
+                      struct realm *of, struct arena *mem)
+{
+    const char *obstacle = takeover_obstacle(c, t, of, mem);
+
+    realm_seize(&of->row, t);
+    of->row.third = (struct bytes){0}; /* a person decides now */
+    of->row.armed = false;
+    int64_t age_ms = of->row.since_ms - of->row.as_of_ms;
+
+    finish(c, t, in, of,
+           arena_printf(mem,
+                        "the realm starts here; what " BYTES_FMT
+                        " wrote in its last %lld s may be missing%s%s",
+                        BYTES_ARG(of->row.bridge), (long long)((age_ms + 999) / 1000),
+                        obstacle ? "; warning: " : "", obstacle ? obstacle : ""));
+}
+
+#define KEPT                                                                                       \
+    "a residency rule keeps part of it in one cluster, so the other cluster has no complete copy"
+
+static void take(struct context *c, struct turn *t, const struct incoming *in, struct realm *of,
+                 bool lost, struct arena *mem)
+{
+    bool heard = bridge_state_any(t, c->catalog.members, of->row.bridge);
+    const char *obstacle = NULL;
+
+    if (realm_is_here(&of->row) || (of->row.active && of->row.yields))
+        turn_fail(t, in, FAIL_CODE_REJECTED,
+                  "this cluster is the active one: run the command in " BYTES_FMT,
+                  BYTES_ARG(of->row.bridge));
+    else if (of->row.epoch == 0)
+        turn_fail(t, in, FAIL_CODE_REJECTED, "this cluster has no copy of the realm yet");
+    else if (of->row.kept && !of->row.active)
+        turn_fail(t, in, FAIL_CODE_REJECTED,
+                  KEPT ": see `kith residency` in both clusters. `kith standby rm " BYTES_FMT
+                       "` keeps the copy here, which you can start manually",
+                  BYTES_ARG(of->name));
+    else if (lost && heard && !of->row.active)
+        turn_fail(t, in, FAIL_CODE_REJECTED,
+                  BYTES_FMT
+                  " is reachable: without --lost the realm stops there first, and nothing is lost",
+                  BYTES_ARG(of->row.bridge));
+    else if (lost)
+        take_lost(c, t, in, of, mem);
+    else if (!heard)
+        turn_fail(t, in, FAIL_CODE_NOT_READY,
+                  BYTES_FMT
+                  " does not respond: if it is gone, or you want to abandon it, add --lost",
+                  BYTES_ARG(of->row.bridge));
+    else if (!of->row.active && (obstacle = takeover_obstacle(c, t, of, mem)) != NULL)
+        turn_fail(t, in, FAIL_CODE_REJECTED, "nothing was stopped in " BYTES_FMT ": %s",
+                  BYTES_ARG(of->row.bridge), obstacle);
+    else {
+        of->row.wants = !of->row.active;
+        of->row.why = (struct bytes){0};
+        of->row.asked_ms = t->wall_us / KITH_MS;
+        finish(c, t, in, of,
+               arena_printf(mem,
+                            "the realm stops in " BYTES_FMT
+                            ", then starts here: `kith standby` shows the progress",
+                            BYTES_ARG(of->row.bridge)));
+    }
+}
+
+void realm_take(struct context *c, struct turn *t, const struct incoming *in)
+{
+    struct arena mem = {0};
+    struct take_realm request;
+    struct wire_error err;
+    struct realm of;
+
+    if (take_realm_decode(&request, in->payload, &mem, &err))
+        reply_bad(t, in, &err);
+    else if (find(t, in, request.name, &of, &mem))
+        take(c, t, in, &of, request.lost, &mem);
+    arena_deinit(&mem);
+}
+
+/* ---- shown ---- */
+
+static enum realm_phase phase_of(const struct realm_row *r)
+{
+    if (r->active && r->lapsed && !r->waits && !r->yields)
+        return REALM_PHASE_OUTVOTED;
+    if (r->active)
+        return r->yields  ? REALM_PHASE_STOPPING
+               : r->waits ? REALM_PHASE_FETCHING
+                          : REALM_PHASE_ACTIVE;
+    if (!r->epoch)
+        return REALM_PHASE_OFFERED;
+    return r->wants ? REALM_PHASE_ASKED : REALM_PHASE_STANDBY;
+}
+
+void realm_answer(struct turn *t, const struct incoming *in)
+{
+    struct arena mem = {0};
+    struct get_realms request;
+    struct realm_list list = {0};
+    struct wire_error err;
+    struct row row = {0};
+    struct buf out = {0};
+    struct realm of;
+
+    if (get_realms_decode(&request, in->payload, &mem, &err)) {
+        reply_bad(t, in, &err);
+        arena_deinit(&mem);
+        return;
+    }
+    struct realm_info *items = arena_array(&mem, REALMS_MAX, sizeof(*items));
+
+    list.realms = items;
+    while (list.realms_n < REALMS_MAX && realm_rows_next(t->state, &row, &of, &mem)) {
+        if (!request.name.len || bytes_equal(of.name, request.name))
+            items[list.realms_n++] = (struct realm_info){
+                .name = of.name,
+                .phase = phase_of(&of.row),
+                .cluster = of.row.bridge,
+                .epoch = of.row.epoch,
+                .equal = of.row.equal,
+                .since_ms = of.row.since_ms,
+                .services = of.row.services,
+                .services_n = of.row.services_n,
+                .keys = of.row.keys,
+                .keys_n = of.row.keys_n,
+                .queues = of.row.queues,
+                .queues_n = of.row.queues_n,
+                .roles = of.row.roles,
+                .roles_n = of.row.roles_n,
+                .why = !of.row.why.len && of.row.kept ? bytes_str(KEPT) : of.row.why,
+                .third = of.row.third,
+                .drill = drills_told(&of.row, &mem),
+                .drill_ms = of.row.drill_ms};
+    }
+    realm_list_encode(&out, &list);
+    if (request.name.len && !list.realms_n)
+        turn_fail(t, in, FAIL_CODE_NOT_FOUND, "there is no realm " BYTES_FMT,
+                  BYTES_ARG(request.name));
+    else
+        reply_send(t, in, WIRE_REALM_LIST, &out);
+    buf_deinit(&out);
+    arena_deinit(&mem);
+}

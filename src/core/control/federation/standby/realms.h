@@ -1,0 +1,64 @@
+#ifndef KITH_CONTROL_REALMS_H
+#define KITH_CONTROL_REALMS_H
+/*
+ * Realms: services and keys that the active one of two bridged clusters runs and writes, while the standby keeps a copy
+ * (copies.h). Each side has a row for the realm (catalog/realm_rows.h). The active side changes only with the epoch,
+ * and a side that sees a higher epoch follows it:
+ *
+ *   planned  A user requests the takeover at the standby, which notifies the active cluster. That one stops the
+ *            services and refuses writes; REALMS_STILL after the last instance exits, it raises the epoch and becomes
+ *            the standby. The other one starts when its copy is equal. So nothing is lost, and both are never active.
+ *            If the bridge fails before the epoch is raised, the active cluster continues
+ *   lost     The other side is gone: a user makes the standby raise the epoch. If the other side is alive after all, it
+ *            stops when it sees that, and its writes in the meantime are kept as conflicts
+ *
+ * Fencing numbers (host/lease.h) are based on clocks, which may differ between clusters. So each takeover adds
+ * REALMS_FENCE to them: they increase even while the previously active cluster, unaware of the takeover, issues more.
+ *
+ * The first gateway sends changes immediately, and a digest every second. A side whose digest differs requests the
+ * difference: losses are repaired, and after a long partition only the difference is transferred.
+ */
+#include "core/control/federation/standby/copies.h"
+
+#define REALMS_BEAT   (1 * KITH_SEC)
+#define REALMS_STILL  (1 * KITH_SEC) /* for writes of hosts that had not heard of it */
+#define REALMS_SILENT (5 * KITH_SEC)
+#define REALMS_ASKED  (120 * KITH_SEC) /* a takeover that has not begun by then does not any more */
+#define REALMS_FENCE                                                                               \
+    (1ull << 38) /* milliseconds, some nine years; 32,000 times that are exact in every language */
+/* All is looked at so often in any case: digests are made of the rows themselves, whatever was heard of them. */
+#define REALMS_VERIFY (1 * KITH_HOUR)
+
+struct bridges;
+struct bridge_link;
+struct ballots;
+struct context;
+struct realm_work;
+
+struct realms { /* a zeroed one is valid and empty */
+    struct realm_work *works;
+    uint32_t count;
+};
+
+void realms_deinit(struct realms *r);
+/* A row of a table with FEEDS_REALMS has changed. Returns when to come again. */
+kith_time realms_touch(struct realms *r);
+
+/* Those of one bridge; `up` NULL: nobody is heard. Returns when to come again. */
+kith_time realms_settle(struct bridges *b, struct context *c, struct turn *t,
+                        const struct bridge *with, const struct bridge_link *up);
+
+/* bridge_realm and bridge_copy_told, of the other side. */
+void realms_hear(struct realms *r, struct context *c, struct turn *t,
+                 const struct bridge_link *from, struct bytes payload);
+void realms_told(struct realms *r, struct context *c, struct turn *t,
+                 const struct bridge_link *from, struct bytes payload);
+
+/* What this peer knows of the votes on one. */
+struct ballots *realms_ballot(struct realms *r, struct bytes name);
+/* This cluster is the active one, without what the other one wrote last. */
+void realm_seize(struct realm_row *r, const struct turn *t);
+/* As context_put(). */
+int realms_put(struct context *c, struct turn *t, const struct realm *realm);
+
+#endif

@@ -1,0 +1,196 @@
+#include "core/control/flags/flag_reports.h"
+
+#include "core/control/catalog/service_status.h"
+#include "core/flags/flag_pack.h"
+#include "lib/base/mem.h"
+
+#include <string.h>
+
+struct flag_counted {
+    struct flag_counted *next;
+    char name[FLAG_SPEC_NAME_MAX + 1];
+    struct ulid round;
+    uint32_t step, arms_n;
+    struct flag_tally arms[FLAG_ARMS];
+    bool unwritten;
+    kith_time write_us, fade_us; /* not before */
+};
+
+static void drop(struct flag_counted **at)
+{
+    struct flag_counted *one = *at;
+
+    *at = one->next;
+    mem_free(one);
+}
+
+void flag_reports_deinit(struct flag_reports *r)
+{
+    while (r->first)
+        drop(&r->first);
+}
+
+/* Where it is, or would be added. */
+static struct flag_counted **find(struct flag_reports *r, struct bytes name)
+{
+    struct flag_counted **at = &r->first;
+
+    while (*at && !bytes_equal_str(name, (*at)->name))
+        at = &(*at)->next;
+    return at;
+}
+
+/* ---- rows ---- */
+
+static struct bytes key_of(const struct ulid *node, struct bytes name, struct arena *mem)
+{
+    uint8_t *key = arena_alloc(mem, sizeof(node->b) + name.len);
+
+    memcpy(key, node->b, sizeof(node->b));
+    memcpy(key + sizeof(node->b), name.data, name.len);
+    return bytes_of(key, sizeof(node->b) + name.len);
+}
+
+static bool is_present(const struct ulid *round, uint32_t step, const struct flag_state *flag)
+{
+    return flag && ulid_equal(round, &flag->row.round) && step == flag->progress.step;
+}
+
+static bool read_row(const struct turn *t, struct bytes key, struct flag_tally_row *ret,
+                     struct arena *mem)
+{
+    struct wire_error err;
+    struct row row;
+
+    return state_look(t->state, TABLE_ID_FLAG_TALLY, key, &row) &&
+           flag_tally_row_decode(ret, row.value, mem, &err) == 0;
+}
+
+static void add_row(const struct turn *t, const struct ulid *node, const struct flag_state *flag,
+                    struct flag_tally arms[FLAG_ARMS])
+{
+    struct arena mem = {0};
+    struct flag_tally_row row;
+
+    if (read_row(t, key_of(node, flag->row.spec.name, &mem), &row, &mem) &&
+        is_present(&row.round, row.step, flag)) {
+        for (uint32_t i = 0; i < row.arms_n; i++)
+            flag_tally_add(&arms[i], &row.arms[i]);
+    }
+    arena_deinit(&mem);
+}
+
+void flag_reports_sum(const struct context *c, const struct turn *t, const struct flag_state *flag,
+                      struct flag_tally ret[FLAG_ARMS])
+{
+    const struct members *all = c->catalog.members;
+
+    memset(ret, 0, FLAG_ARMS * sizeof(*ret));
+    for (const struct member *m = members_first(all); m; m = members_next(all, m))
+        add_row(t, &m->id, flag, ret);
+}
+
+static void write_row(struct flag_counted *one, struct context *c, struct turn *t)
+{
+    struct flag_arm arms[FLAG_ARMS];
+    struct flag_tally_row row = {
+        .round = one->round, .step = one->step, .arms = arms, .arms_n = one->arms_n};
+    kith_time apart_us = (kith_time)members_alive(c->catalog.members) * FLAG_REPORTS_PER_HOST;
+    struct arena mem = {0};
+    struct buf value = {0};
+
+    for (uint32_t i = 0; i < one->arms_n; i++)
+        arms[i] = flag_tally_arm(&one->arms[i]);
+    flag_tally_row_encode(&value, &row);
+    one->unwritten =
+        state_put(t->state, TABLE_ID_FLAG_TALLY, key_of(&c->self, bytes_str(one->name), &mem),
+                  buf_bytes(&value), /* major= */ 0, /* expires_ms= */ 0) != 0;
+    one->write_us = t->now_us + (apart_us > FLAG_REPORTS_APART ? apart_us : 0);
+    buf_deinit(&value);
+    arena_deinit(&mem);
+}
+
+/* ---- counting ---- */
+
+/* Goes on from this host's row, if the daemon was started again during this step. */
+static struct flag_counted *begin(const struct context *c, const struct turn *t,
+                                  const struct flag_state *flag)
+{
+    struct flag_counted *one = mem_alloc(sizeof(*one));
+
+    memcpy(one->name, flag->row.spec.name.data, flag->row.spec.name.len);
+    one->round = flag->row.round;
+    one->step = flag->progress.step;
+    one->arms_n = flag_arms(&flag->row.spec);
+    one->fade_us = t->now_us + FLAG_REPORTS_FADE;
+    add_row(t, &c->self, flag, one->arms);
+    return one;
+}
+
+uint32_t flag_reports_count(struct flag_reports *r, const struct context *c, const struct turn *t,
+                            const struct flag_state *flag, const struct report_flag *request)
+{
+    if (flag->progress.phase != FLAG_PHASE_RUNNING)
+        return 0;
+    struct arena mem = {0};
+    struct flag_words words =
+        flag_pack(&flag->row.spec, &flag->progress, node_name(&c->catalog, &c->self), &mem);
+    struct flag_counted **at = find(r, flag->row.spec.name);
+    uint32_t counted = 0;
+
+    if (!*at)
+        *at = begin(c, t, flag);
+    for (uint32_t i = 0; i < request->reports_n; i++) {
+        const struct flag_report *report = &request->reports[i];
+        struct flag_asker who = {(const char *)report->user.data,
+                                 (const char *)report->service.data, report->user.len,
+                                 report->service.len, t->wall_us / KITH_MS};
+        struct flag_choice choice;
+
+        if (flag_choose(words, &who, &choice) && choice.reason == FLAG_REASON_TRIAL) {
+            flag_tally_count(&(*at)->arms[choice.number], report);
+            (*at)->unwritten = true;
+            counted++;
+        }
+    }
+    arena_deinit(&mem);
+    return counted;
+}
+
+/* All arms or none, so that each stays about the same time. */
+static void fade(struct flag_counted *one, kith_time now_us)
+{
+    one->fade_us = now_us + FLAG_REPORTS_FADE;
+    for (uint32_t i = 0; i < one->arms_n; i++) {
+        if (one->arms[i].requests < FLAG_REPORTS_BUSY)
+            return;
+    }
+    for (uint32_t i = 0; i < one->arms_n; i++)
+        flag_tally_fade(&one->arms[i]);
+}
+
+void flag_reports_look(struct flag_reports *r, struct context *c, struct turn *t)
+{
+    for (struct flag_counted *one = r->first; one; one = one->next) {
+        if (!one->unwritten || t->now_us < one->write_us)
+            continue;
+        if (t->now_us >= one->fade_us)
+            fade(one, t->now_us);
+        write_row(one, c, t);
+    }
+}
+
+void flag_reports_changed(struct flag_reports *r, struct context *c, struct turn *t,
+                          struct bytes name, const struct flag_state *flag)
+{
+    struct flag_counted **at = find(r, name);
+    struct arena mem = {0};
+    struct bytes key = key_of(&c->self, name, &mem);
+    struct flag_tally_row row;
+
+    if (*at && !is_present(&(*at)->round, (*at)->step, flag))
+        drop(at);
+    if (read_row(t, key, &row, &mem) && !is_present(&row.round, row.step, flag))
+        (void)state_delete(t->state, TABLE_ID_FLAG_TALLY, key, /* major= */ 0);
+    arena_deinit(&mem);
+}

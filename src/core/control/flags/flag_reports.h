@@ -1,0 +1,41 @@
+#ifndef KITH_CONTROL_FLAG_REPORTS_H
+#define KITH_CONTROL_FLAG_REPORTS_H
+/*
+ * The reports that applications send to this host about the users of a flag's canary. They are counted in memory, and
+ * written to a row of table flag_tally at most every FLAG_REPORTS_APART, or less often in a large cluster. So a report
+ * costs no write, and a killed daemon loses the last seconds of reports. Each step of a rollout counts from zero.
+ */
+#include "core/control/catalog/flag_rows.h"
+#include "core/control/common/context.h"
+#include "core/flags/flag_tally.h"
+#include "core/flags/flag_words.h"
+
+#define FLAG_REPORTS_APART KITH_SEC
+#define FLAG_REPORTS_PER_HOST                                                                      \
+    (50 * KITH_MS) /* all hosts together write 20 rows a second for a flag */
+/* So often the requests of a busy trial are halved: a good day must not hide a bad minute. */
+#define FLAG_REPORTS_FADE (5 * KITH_MIN)
+#define FLAG_REPORTS_BUSY 4000u /* requests in each arm */
+
+struct flag_counted;
+
+struct flag_reports { /* a zeroed one is valid and empty */
+    struct flag_counted *first;
+};
+
+void flag_reports_deinit(struct flag_reports *r);
+
+/* Returns how many were about users of a running trial. */
+uint32_t flag_reports_count(struct flag_reports *r, const struct context *c, const struct turn *t,
+                            const struct flag_state *flag, const struct report_flag *request);
+/* About once a second. */
+void flag_reports_look(struct flag_reports *r, struct context *c, struct turn *t);
+/* The flag has changed: what was counted for an earlier step or trial goes. `flag` NULL: it was removed. */
+void flag_reports_changed(struct flag_reports *r, struct context *c, struct turn *t,
+                          struct bytes name, const struct flag_state *flag);
+
+/* Of all hosts, as their rows say. */
+void flag_reports_sum(const struct context *c, const struct turn *t, const struct flag_state *flag,
+                      struct flag_tally ret[FLAG_ARMS]);
+
+#endif

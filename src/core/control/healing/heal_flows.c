@@ -1,0 +1,155 @@
+#include "core/control/healing/heal_flows.h"
+
+#define COUNT(array) ((uint32_t)(sizeof(array) / sizeof((array)[0])))
+#define TEXT(text)                                                                                 \
+    {                                                                                              \
+        (const uint8_t *)(text), sizeof(text) - 1                                                  \
+    }
+#define STEPS(array) .steps = (array), .steps_n = COUNT(array)
+#define MIN_MS       (60u * 1000)
+#define HOUR_MS      (60 * MIN_MS)
+
+/* It starts at once on the other host, and the file of a program that is broken there may be whole here. */
+static const struct heal_step crashes[] = {
+    {.action = HEAL_ACTION_MOVE, .within_ms = MIN_MS},
+    {.action = HEAL_ACTION_MOVE, .within_ms = 2 * MIN_MS},
+};
+static const struct heal_step hangs[] = {
+    {.action = HEAL_ACTION_RESTART, .within_ms = MIN_MS},
+    {.action = HEAL_ACTION_FRESH, .within_ms = MIN_MS},
+    {.action = HEAL_ACTION_MOVE, .within_ms = MIN_MS},
+    {.action = HEAL_ACTION_MOVE, .within_ms = MIN_MS}, /* the other host may be as bad */
+    {.action = HEAL_ACTION_RESTART, .within_ms = 2 * MIN_MS},
+};
+static const struct heal_step unreachable[] = {
+    {.action = HEAL_ACTION_MOVE, .within_ms = MIN_MS},
+    {.action = HEAL_ACTION_MOVE, .within_ms = MIN_MS},
+    {.action = HEAL_ACTION_RESTART, .within_ms = 2 * MIN_MS},
+};
+static const struct heal_step stale[] = {
+    {.action = HEAL_ACTION_FRESH, .within_ms = MIN_MS},
+    {.action = HEAL_ACTION_MOVE, .within_ms = MIN_MS},
+    {.action = HEAL_ACTION_MOVE, .within_ms = 2 * MIN_MS},
+};
+static const struct heal_step bad_host[] = {{.action = HEAL_ACTION_REST, .within_ms = MIN_MS}};
+
+/* Rotated logs and unused images are fetched again; for more there is the host's own program. */
+static const struct heal_step disk[] = {
+    {.action = HEAL_ACTION_CLEAN, .within_ms = 3 * MIN_MS},
+    {.action = HEAL_ACTION_HOOK, .within_ms = 10 * MIN_MS},
+    {.action = HEAL_ACTION_REST, .within_ms = 10 * MIN_MS},
+};
+static const struct heal_step by_hook[] = {{.action = HEAL_ACTION_HOOK, .within_ms = 10 * MIN_MS}};
+static const struct heal_step clock[] = {
+    {.action = HEAL_ACTION_HOOK, .within_ms = 5 * MIN_MS},
+    {.action = HEAL_ACTION_REST, .within_ms = 10 * MIN_MS},
+};
+static const struct heal_step gone[] = {
+    {.action = HEAL_ACTION_SPARE, .within_ms = MIN_MS},
+    {.action = HEAL_ACTION_HOOK, .within_ms = 15 * MIN_MS},
+};
+static const struct heal_step more_hosts[] = {
+    {.action = HEAL_ACTION_SPARE, .within_ms = 2 * MIN_MS},
+    {.action = HEAL_ACTION_HOOK, .within_ms = 15 * MIN_MS},
+};
+#define ALERT(rule_name) .trouble = HEAL_TROUBLE_ALERT, .rule = TEXT(rule_name)
+
+static const struct heal_flow ready[] = {
+    {.name = TEXT("crash-loop"),
+     .trouble = HEAL_TROUBLE_CRASH_LOOP,
+     STEPS(crashes),
+     .budget = 20,
+     .per_ms = HOUR_MS},
+    {.name = TEXT("hung"),
+     .trouble = HEAL_TROUBLE_HUNG,
+     STEPS(hangs),
+     .budget = 20,
+     .per_ms = HOUR_MS},
+    {.name = TEXT("unreachable"),
+     .trouble = HEAL_TROUBLE_UNREACHABLE,
+     STEPS(unreachable),
+     .budget = 20,
+     .per_ms = HOUR_MS},
+    {.name = TEXT("stale-data"),
+     .trouble = HEAL_TROUBLE_STALE_DATA,
+     STEPS(stale),
+     .budget = 20,
+     .per_ms = HOUR_MS},
+    {.name = TEXT("bad-host"),
+     .trouble = HEAL_TROUBLE_BAD_HOST,
+     STEPS(bad_host),
+     .budget = 4,
+     .per_ms = HOUR_MS},
+    {.name = TEXT("disk-full"), ALERT("disk-full"), STEPS(disk), .budget = 20, .per_ms = HOUR_MS},
+    {.name = TEXT("certificate"),
+     ALERT("certificate-ends"),
+     STEPS(by_hook),
+     .budget = 20,
+     .per_ms = HOUR_MS},
+    {.name = TEXT("ingress-certificate"),
+     ALERT("ingress-certificate"),
+     STEPS(by_hook),
+     .budget = 20,
+     .per_ms = HOUR_MS},
+    {.name = TEXT("clock"), ALERT("clock-off"), STEPS(clock), .budget = 20, .per_ms = HOUR_MS},
+    {.name = TEXT("host-gone"), ALERT("host-gone"), STEPS(gone), .budget = 4, .per_ms = HOUR_MS},
+    {.name = TEXT("no-room"), ALERT("no-room"), STEPS(more_hosts), .budget = 4, .per_ms = HOUR_MS},
+};
+
+static const struct heal_flow *find(const struct heal_flow *flows, uint32_t n, struct bytes name)
+{
+    for (uint32_t i = 0; i < n; i++) {
+        if (bytes_equal(flows[i].name, name))
+            return &flows[i];
+    }
+    return NULL;
+}
+
+const struct heal_flow *flows_ready(uint32_t *ret_n)
+{
+    *ret_n = COUNT(ready);
+    return ready;
+}
+
+void flows_load(struct flow_set *f, const struct state *state)
+{
+    struct heal_flows put = {0};
+    struct wire_error err;
+    struct row row;
+
+    flows_deinit(f);
+    if (!state_look(state, TABLE_ID_ALERT, bytes_str(HEAL_KEY_FLOWS), &row) ||
+        heal_flows_decode(&put, arena_bytes(&f->mem, row.value), &f->mem, &err) != 0)
+        return;
+    struct heal_flow *flows = arena_array(&f->mem, put.flows_n + COUNT(ready), sizeof(*flows));
+
+    for (uint32_t i = 0; i < put.flows_n; i++)
+        flows[f->flows_n++] = put.flows[i];
+    for (uint32_t i = 0; i < COUNT(ready); i++) {
+        if (!find(put.flows, put.flows_n, ready[i].name))
+            flows[f->flows_n++] = ready[i];
+    }
+    f->flows = flows;
+    f->put_n = put.flows_n;
+    f->on = put.on;
+}
+
+void flows_deinit(struct flow_set *f)
+{
+    arena_deinit(&f->mem);
+    *f = (struct flow_set){0};
+}
+
+const struct heal_flow *flows_for(const struct flow_set *f, enum heal_trouble trouble)
+{
+    for (uint32_t i = 0; i < f->flows_n; i++) {
+        if (!f->flows[i].off && f->flows[i].trouble == trouble)
+            return &f->flows[i];
+    }
+    return NULL;
+}
+
+const struct heal_flow *flows_named(const struct flow_set *f, struct bytes name)
+{
+    return find(f->flows, f->flows_n, name);
+}

@@ -1,0 +1,236 @@
+#include "core/control/healing/heal_requests.h"
+
+#include "core/control/alerts/alert_rows.h"
+#include "core/control/alerts/heal_rows.h"
+#include "core/control/alerts/misnamed.h"
+#include "core/control/common/context.h"
+#include "core/control/healing/heal_flows.h"
+#include "core/wire/gen/client.h"
+#include "core/wire/text.h"
+#include "lib/base/duration.h"
+
+#include <stdlib.h>
+
+/* ---- what was done ---- */
+
+static const char *action_text(uint32_t action)
+{
+    return action <= HEAL_ACTION_SPARE ? heal_action_name((enum heal_action)action) : "something";
+}
+
+/* "after 20s: restart, web/0 restarts on h2". Those of earlier times are left out. */
+static uint32_t tried(const struct heal_row *row, struct bytes *ret, struct arena *mem)
+{
+    uint32_t n = 0;
+
+    for (uint32_t i = 0; i < row->tries_n; i++) {
+        const struct heal_try *try = &row->tries[i];
+        struct buf after = {0};
+
+        if (try->at_ms < row->since_ms)
+            continue;
+        duration_print(&after, (try->at_ms - row->since_ms) / 1000 * KITH_SEC);
+        ret[n++] = wire_text_clip(
+            bytes_str(arena_printf(mem, "after %s: %s%s" BYTES_FMT, buf_cstr(&after),
+                                   action_text(try->action), try->refused ? " could not: " : ": ",
+                                   BYTES_ARG(try->text))),
+            HEAL_INFO_TRIED_MAX);
+        buf_deinit(&after);
+    }
+    return n;
+}
+
+static struct heal_info info_of(const struct heal *one, struct arena *mem)
+{
+    const struct heal_row *row = &one->row;
+    struct bytes *lines = arena_array(mem, HEAL_INFO_TRIED_MAX_ITEMS, sizeof(*lines));
+
+    return (struct heal_info){
+        .id = bytes_str(arena_printf(mem, "%016llx", (unsigned long long)one->id)),
+        .flow = row->flow,
+        .subject = row->subject,
+        .state = row->state,
+        .since_ms = row->since_ms,
+        .over_ms = row->over_ms,
+        .text = row->text,
+        .tried_n = tried(row, lines, mem),
+        .tried = lines,
+    };
+}
+
+/* What lasts first, and the latest of these. */
+static int by_time(const void *a, const void *b)
+{
+    const struct heal_info *x = a, *y = b;
+
+    if (!x->over_ms != !y->over_ms)
+        return x->over_ms ? 1 : -1;
+    if (x->since_ms != y->since_ms)
+        return x->since_ms > y->since_ms ? -1 : 1;
+    return bytes_compare(x->id, y->id);
+}
+
+void heal_answer(struct turn *t, const struct incoming *in)
+{
+    struct arena mem = {0};
+    struct get_heals request;
+    struct flow_set flows = {0};
+    struct heal_list list = {0};
+    struct wire_error err;
+    struct buf out = {0};
+    uint32_t n;
+
+    if (get_heals_decode(&request, in->payload, &mem, &err)) {
+        turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
+        arena_deinit(&mem);
+        return;
+    }
+    const struct heal *rows = heal_rows(t->state, &mem, &n);
+    struct heal_info *infos = arena_array(&mem, n, sizeof(*infos));
+
+    for (uint32_t i = 0; i < n && list.heals_n < HEAL_LIST_HEALS_MAX_ITEMS; i++) {
+        if (request.all || !rows[i].row.over_ms)
+            infos[list.heals_n++] = info_of(&rows[i], &mem);
+    }
+    if (list.heals_n)
+        qsort(infos, list.heals_n, sizeof(*infos), by_time);
+    list.heals = infos;
+    flows_load(&flows, t->state);
+    list.on = flows.on;
+    heal_list_encode(&out, &list);
+    turn_reply(t, in, WIRE_HEAL_LIST, buf_bytes(&out), /* wait= */ 0);
+    buf_deinit(&out);
+    flows_deinit(&flows);
+    arena_deinit(&mem);
+}
+
+uint32_t heal_explain(const struct turn *t, const struct ulid *service, struct bytes *lines,
+                      uint32_t max, struct arena *mem)
+{
+    static const char *const how[] = {[HEAL_STATE_WORKING] = "is being remediated",
+                                      [HEAL_STATE_MENDED] = "was remediated",
+                                      [HEAL_STATE_PASSED] = "is healthy again",
+                                      [HEAL_STATE_FAILED] = "could not be remediated",
+                                      [HEAL_STATE_HELD] = "waits for remediation"};
+    struct bytes steps[HEAL_INFO_TRIED_MAX_ITEMS];
+    uint32_t n, count = 0;
+    const struct heal *rows = heal_rows(t->state, mem, &n);
+
+    for (uint32_t i = 0; i < n && count < max; i++) {
+        const struct heal_row *row = &rows[i].row;
+
+        if (!ulid_equal(&row->service, service) || row->state > HEAL_STATE_HELD ||
+            (row->over_ms && t->wall_us / KITH_MS - row->over_ms > HEAL_TOLD_MS))
+            continue;
+        lines[count++] = bytes_str(arena_printf(mem, BYTES_FMT " %s (" BYTES_FMT "): " BYTES_FMT,
+                                                BYTES_ARG(row->subject), how[row->state],
+                                                BYTES_ARG(row->flow), BYTES_ARG(row->text)));
+        uint32_t tried_n = tried(row, steps, mem);
+
+        for (uint32_t k = 0; k < tried_n && count < max; k++)
+            lines[count++] = bytes_str(arena_printf(mem, "  " BYTES_FMT, BYTES_ARG(steps[k])));
+    }
+    return count;
+}
+
+/* ---- flows ---- */
+
+void heal_answer_flows(struct turn *t, const struct incoming *in)
+{
+    struct flow_set set = {0};
+    struct get_heal_flows request;
+    struct wire_error err;
+    struct buf out = {0};
+
+    if (get_heal_flows_decode(&request, in->payload, /* mem= */ NULL, &err)) {
+        turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
+        return;
+    }
+    flows_load(&set, t->state);
+    heal_flow_list_encode(&out,
+                          &(struct heal_flow_list){.flows = set.flows,
+                                                   .flows_n = request.put ? set.put_n : set.flows_n,
+                                                   .on = set.on});
+    turn_reply(t, in, WIRE_HEAL_FLOW_LIST, buf_bytes(&out), /* wait= */ 0);
+    buf_deinit(&out);
+    flows_deinit(&set);
+}
+
+/* Of what whoever writes YAML cannot get wrong, but a program can. */
+static const char *what_is_wrong(const struct heal_flows *flows)
+{
+    for (uint32_t i = 0; i < flows->flows_n; i++) {
+        const struct heal_flow *f = &flows->flows[i];
+
+        if (!f->off && (!f->steps_n || f->trouble > HEAL_TROUBLE_STALE_DATA ||
+                        (f->trouble == HEAL_TROUBLE_ALERT && !f->rule.len)))
+            return "a flow needs steps, and a condition that triggers them";
+        for (uint32_t k = 0; k < i; k++) {
+            if (bytes_equal(flows->flows[k].name, f->name))
+                return "two flows have the same name";
+        }
+    }
+    return NULL;
+}
+
+/* What was changed, and how it is now. */
+static struct bytes said_of(const struct put_heal_flows *request, struct arena *mem)
+{
+    const struct heal_flows *flows = &request->flows;
+
+    if (!flows->on)
+        return bytes_str("auto-remediation is off");
+    if (request->only_on)
+        return bytes_str("auto-remediation is on: `kith heal flows` shows the workflows");
+    return bytes_str(arena_printf(
+        mem, "%u workflows from the file, on all hosts; `kith heal flows` shows all workflows",
+        flows->flows_n));
+}
+
+static void put(struct turn *t, const struct incoming *in, const struct put_heal_flows *request,
+                struct arena *mem)
+{
+    const struct heal_flows *flows = &request->flows;
+    uint32_t ready_n;
+    const struct heal_flow *ready = flows_ready(&ready_n);
+    struct buf out = {0};
+
+    if (alert_row_put(t, bytes_str(HEAL_KEY_FLOWS), &heal_flows_struct, flows, /* keep_us= */ 0)) {
+        turn_fail(t, in, FAIL_CODE_NOT_READY, "this host cannot store the change now");
+        return;
+    }
+    done_encode(&out,
+                &(struct done){.text = said_of(request, mem),
+                               .warning = request->only_on ? (struct bytes){0}
+                                                           : misnamed_flows(t->state, flows, ready,
+                                                                            ready_n, mem)});
+    turn_reply(t, in, WIRE_DONE, buf_bytes(&out), state_unstored(t->state));
+    buf_deinit(&out);
+}
+
+void heal_put_flows(struct context *c, struct turn *t, const struct incoming *in)
+{
+    struct arena mem = {0};
+    struct put_heal_flows request;
+    struct flow_set set = {0};
+    struct wire_error err;
+    const char *wrong = NULL;
+
+    flows_load(&set, t->state);
+    if (put_heal_flows_decode(&request, in->payload, &mem, &err)) {
+        turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
+    } else if (members_feature(c->catalog.members) < FEATURE_ALERTS) {
+        turn_fail(t, in, FAIL_CODE_REJECTED,
+                  "some hosts run an earlier version: upgrade them first");
+    } else if ((wrong = what_is_wrong(&request.flows))) {
+        turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s", wrong);
+    } else {
+        if (request.only_on) {
+            request.flows.flows = set.flows;
+            request.flows.flows_n = set.put_n;
+        }
+        put(t, in, &request, &mem);
+    }
+    flows_deinit(&set);
+    arena_deinit(&mem);
+}

@@ -1,0 +1,173 @@
+#include "core/control/healing/heal_steps.h"
+
+#include "core/control/alerts/alert_rows.h"
+#include "core/control/alerts/heal_rows.h"
+#include "core/control/commands/command.h"
+#include "core/control/commands/draft.h"
+#include "core/control/control_internal.h"
+#include "core/control/placement/hold.h"
+#include "core/wire/text.h"
+#include "lib/base/duration.h"
+
+#define AUTHOR    "healing"
+#define SPARE_TAG "spare"
+
+static void refuse(struct heal_try *ret, const char *why)
+{
+    ret->refused = true;
+    ret->text = bytes_str(why);
+}
+
+/* As a person would, with the reason. */
+static void command(struct control *c, struct turn *t, struct change *request, struct heal_try *ret,
+                    struct arena *mem)
+{
+    struct incoming in = {.who = {.kind = PRINCIPAL_KIND_NODE, .name = bytes_str(AUTHOR)}};
+    struct command_event_row verdict;
+    struct buf payload = {0};
+
+    request->id = turn_ulid(t);
+    change_encode(&payload, request);
+    in.payload = buf_bytes(&payload);
+    command_change(c, t, &in);
+    buf_deinit(&payload);
+    if (!draft_verdict(t->state, &request->id, mem, &verdict)) {
+        refuse(ret, "this host accepts no commands now");
+        return;
+    }
+    ret->refused = verdict.state != COMMAND_STATE_ACCEPTED;
+    ret->text = wire_text_clip(arena_bytes(mem, verdict.why), HEAL_TRY_TEXT_MAX);
+}
+
+static void take_slot(struct control *c, struct turn *t, enum heal_action action,
+                      const struct heal_row *about, struct heal_try *ret, struct arena *mem)
+{
+    const struct catalog *all = &c->context.catalog;
+    const struct service *s = catalog_get(all, &about->service);
+    struct slot slot;
+    const struct placement *p =
+        s && slot_from(&slot, about->slot) ? catalog_placement(s, &slot) : NULL;
+    struct buf text = {0};
+
+    if (!p || !service_has_spec(s)) {
+        refuse(ret, "it concerns no slot that has a host now");
+        return;
+    }
+    const struct service_spec *spec = service_spec(all, s);
+
+    slot_print(&text, &slot);
+    struct change request = {
+        .kind = action == HEAL_ACTION_MOVE ? COMMAND_KIND_MOVE : COMMAND_KIND_RESTART,
+        .service = arena_bytes(mem, s->row.name),
+        .slot = arena_bytes(mem, buf_bytes(&text)),
+        .why = bytes_str(arena_printf(mem, "healing (" BYTES_FMT ")", BYTES_ARG(about->flow)))};
+
+    buf_deinit(&text);
+    if (action == HEAL_ACTION_MOVE && spec->data == DATA_KIND_STATE) {
+        refuse(ret, "its data is on its host, so it cannot move");
+        return;
+    }
+    if (action == HEAL_ACTION_FRESH && (spec->data == DATA_KIND_STATE || !hold_counts(spec))) {
+        refuse(ret, "it has no cache data");
+        return;
+    }
+    request.empty = action == HEAL_ACTION_FRESH;
+    if (action == HEAL_ACTION_MOVE)
+        avoid_host(&c->place.avoids, p, AVOID_FAILED, t->now_us);
+    command(c, t, &request, ret, mem);
+}
+
+/* Its host gets no new work; what it has stays there. */
+static void take_rest(struct control *c, struct turn *t, const struct heal_row *about,
+                      struct heal_try *ret, struct arena *mem)
+{
+    struct bytes key =
+        bytes_str(arena_printf(mem, HEAL_PREFIX_REST "%s", ulid_text(&about->node).s));
+    struct heal_rest_row row = {0};
+    struct buf lasts = {0};
+
+    (void)alert_row_get(t->state, key, &heal_rest_row_struct, &row, mem);
+    uint32_t times = row.times < HEAL_RESTS ? row.times : HEAL_RESTS;
+    kith_time for_us = (kith_time)(HEAL_REST_MS * KITH_MS) << times;
+
+    row = (struct heal_rest_row){.until_ms = (t->wall_us + for_us) / KITH_MS,
+                                 .why = wire_text_clip(about->text, HEAL_REST_ROW_WHY_MAX),
+                                 .times = times + 1};
+    /* It is remembered for as long again: a host that is as bad after it rests longer. */
+    if (alert_row_put(t, key, &heal_rest_row_struct, &row, 2 * for_us) != 0) {
+        refuse(ret, "this host cannot store the change now");
+        return;
+    }
+    rests_row(&c->context.resting, t->state, key);
+    duration_print(&lasts, for_us);
+    ret->text = bytes_str(arena_printf(
+        mem, "for %s it gets only new instances that no other host can run", buf_cstr(&lasts)));
+    buf_deinit(&lasts);
+}
+
+/* Members that are drained and say `spare` in a tag are kept for this. */
+static bool is_spare(const struct context *c, const struct member *m)
+{
+    bool tagged = false;
+
+    for (uint32_t k = 0; m->row && k < m->row->tags_n; k++)
+        tagged |= bytes_equal_str(m->row->tags[k].key, SPARE_TAG);
+    return tagged && m->state == MEMBER_STATE_ALIVE && drains_has(&c->drains, &m->id);
+}
+
+static void take_spare(struct control *c, struct turn *t, struct heal_try *ret, struct arena *mem)
+{
+    const struct members *members = c->context.catalog.members;
+    const struct member *m = members_first(members);
+
+    while (m && !is_spare(&c->context, m))
+        m = members_next(members, m);
+    if (!m) {
+        refuse(ret, "there is no spare host: one that is drained and has a tag " SPARE_TAG);
+        return;
+    }
+    struct change request = {.kind = COMMAND_KIND_UNDRAIN,
+                             .node = bytes_str(arena_printf(mem, "%s", ulid_text(&m->id).s))};
+
+    command(c, t, &request, ret, mem);
+}
+
+/* By a program beside this daemon, which says how it went when it has ended. */
+static void take_own(struct turn *t, const struct heal_step *step, const struct heal_row *about,
+                     struct heal_try *ret, uint64_t *ret_number)
+{
+    *ret_number = rng_u64(t->rng) | 1;
+    ret->text = bytes_str("begun");
+    effects_add(t->out, &(struct effect){.kind = EFFECT_REMEDIATE,
+                                         .mend = {.number = *ret_number,
+                                                  .hook = step->action == HEAL_ACTION_HOOK,
+                                                  .flow = about->flow,
+                                                  .subject = about->subject,
+                                                  .timeout_ms = step->within_ms}});
+}
+
+void heal_step_take(struct control *c, struct turn *t, const struct heal_step *step,
+                    const struct heal_row *about, struct heal_try *ret, uint64_t *ret_number,
+                    struct arena *mem)
+{
+    *ret = (struct heal_try){.action = step->action, .at_ms = t->wall_us / KITH_MS};
+    *ret_number = 0;
+    switch (step->action) {
+    case HEAL_ACTION_RESTART:
+    case HEAL_ACTION_MOVE:
+    case HEAL_ACTION_FRESH:
+        take_slot(c, t, step->action, about, ret, mem);
+        return;
+    case HEAL_ACTION_REST:
+        take_rest(c, t, about, ret, mem);
+        return;
+    case HEAL_ACTION_SPARE:
+        take_spare(c, t, ret, mem);
+        return;
+    case HEAL_ACTION_CLEAN:
+    case HEAL_ACTION_HOOK:
+        take_own(t, step, about, ret, ret_number);
+        return;
+    }
+    refuse(ret, "this host runs an earlier version, which does not support this step");
+}

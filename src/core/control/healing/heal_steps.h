@@ -1,0 +1,21 @@
+#ifndef KITH_CONTROL_HEAL_STEPS_H
+#define KITH_CONTROL_HEAL_STEPS_H
+/*
+ * Executes one step of a workflow as a command, which `kith commands` shows like a user's, with its reason. A step that
+ * would be refused for a user is refused here too, and the next step follows.
+ */
+#include "core/wire/gen/heal.h"
+
+struct control;
+struct turn;
+
+#define HEAL_REST_MS (60 * 60 * 1000) /* a host rests so long, and twice as long each time; */
+#define HEAL_RESTS   5u               /* so many times */
+
+/* *ret: what was done, its text in mem. A step of this host's own goes on after that: healing_remediated() hears of its
+ * end, by the number in *ret_number; 0: it is done. */
+void heal_step_take(struct control *c, struct turn *t, const struct heal_step *step,
+                    const struct heal_row *about, struct heal_try *ret, uint64_t *ret_number,
+                    struct arena *mem);
+
+#endif

@@ -1,0 +1,47 @@
+#ifndef KITH_CONTROL_HEALING_H
+#define KITH_CONTROL_HEALING_H
+/*
+ * Auto-remediation by workflows (heal_flows.h), once a user has turned it on. A service's coordinator decides about its
+ * slots, and the coordinator of the zero id (placement/place.h) about hosts. Steps are ordinary commands
+ * (heal_steps.h). Attempts and their results are rows (heal_rows.h), so another host can continue.
+ *
+ * Every second it checks the slots (slot_watch.h), then plans the next steps (heal_plan.h). While auto-remediation is
+ * off, nothing is checked.
+ *
+ * If HEALING_BAD slots become healthy by leaving a host within HEALING_SPAN, that host is quarantined for a while.
+ */
+#include "core/control/healing/heal_flows.h"
+#include "core/control/healing/reaching.h"
+#include "core/control/healing/slot_watch.h"
+#include "core/state/turn.h"
+
+#define HEALING_STEP (1 * KITH_SEC)
+#define HEALING_BAD  3u
+#define HEALING_SPAN (1 * KITH_HOUR)
+
+struct control;
+
+/* A step of this host's own that goes on, see heal_steps.h. */
+struct own_step {
+    uint64_t number; /* 0: none */
+    uint64_t heal;   /* the id of what it is about */
+};
+#define HEALING_OWN_MAX 8u
+
+struct healing { /* a zeroed one is valid and empty */
+    struct flow_set flows;
+    bool flows_known;
+    struct slot_watches watches;
+    struct reaching reaching;
+    struct own_step own[HEALING_OWN_MAX];
+    kith_time next_us;
+};
+
+void healing_deinit(struct healing *h);
+/* A row of the table of alerts changed. */
+void healing_row(struct control *c, struct turn *t, const struct row *row);
+void healing_remediated(struct control *c, struct turn *t, const struct event_remediated *e);
+/* To be called about once a second. */
+void healing_look(struct control *c, struct turn *t);
+
+#endif

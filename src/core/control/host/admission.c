@@ -1,0 +1,110 @@
+#include "core/control/host/admission.h"
+
+#include "core/control/common/context.h"
+#include "core/control/placement/devices.h"
+#include "core/control/services/affinity.h"
+
+bool admission_counts(const struct local *i, const struct local *except)
+{
+    return i != except && i->spec && (i->phase != PHASE_IDLE || i->state == INSTANCE_STATE_PENDING);
+}
+
+struct resources admission_used(const struct locals *locals, const struct local *except)
+{
+    struct resources used = {0};
+    struct local *i;
+
+    TREE_FOREACH_FROM(i, local_tree, locals_first(locals))
+    {
+        if (!admission_counts(i, except))
+            continue;
+        used.cpu_millis += i->spec->resources.cpu_millis;
+        used.memory_bytes += i->spec->resources.memory_bytes;
+        used.disk_bytes += i->spec->resources.disk_bytes;
+    }
+    return used;
+}
+
+bool admission_devices(const struct locals *locals, const struct context *c, struct local *i)
+{
+    const struct resources *want = &i->spec->resources;
+    struct device_kinds kinds = {0};
+    struct buf amount = {0};
+    struct local *other;
+
+    if (!want->devices) {
+        i->devices = 0;
+        return true;
+    }
+    struct leftover left = devices_of(&kinds, &c->capacity);
+    struct device_demand demand = devices_wanted(&kinds, want);
+
+    TREE_FOREACH_FROM(other, local_tree, locals_first(locals))
+    {
+        struct device_demand theirs;
+
+        if (!admission_counts(other, i) || !other->devices)
+            continue;
+        theirs = devices_wanted(&kinds, &other->spec->resources);
+        devices_take(&left, &theirs, other->devices);
+    }
+    i->devices = devices_choose(&left, &demand);
+    if (i->devices)
+        return true;
+    devices_print_amount(&amount, want->device, want->devices);
+    local_say(i, "needs " BYTES_FMT ", which this host lacks or has already reserved",
+              BYTES_ARG(buf_bytes(&amount)));
+    buf_deinit(&amount);
+    return false;
+}
+
+/* The rules are those of now, though its process may be of an earlier version. */
+static const struct service_spec *present_spec(const struct catalog *c, const struct local *i)
+{
+    const struct service *s = catalog_get(c, &i->service);
+
+    return s && service_has_spec(s) ? service_spec(c, s) : i->spec;
+}
+
+bool admission_neighbours(const struct locals *locals, const struct context *c, struct local *i)
+{
+    struct local *other;
+
+    if (!affinity_is_used(&c->catalog))
+        return true;
+    const struct service_spec *spec = present_spec(&c->catalog, i);
+
+    TREE_FOREACH_FROM(other, local_tree, locals_first(locals))
+    {
+        if (!admission_counts(other, i) ||
+            !affinity_clash(&c->catalog, spec, present_spec(&c->catalog, other)))
+            continue;
+        local_say(i, BYTES_FMT " is here, and place.not_with keeps the two apart",
+                  BYTES_ARG(other->spec->name));
+        return false;
+    }
+    return true;
+}
+
+bool admission_admit(const struct locals *locals, const struct context *c, struct local *i)
+{
+    const struct resources used = admission_used(locals, i), *want = &i->spec->resources;
+    const struct {
+        const char *what;
+        uint64_t want, used, most;
+    } all[] = {
+        {"cpu_millis", want->cpu_millis, used.cpu_millis, c->claims.cpu_millis},
+        {"bytes of memory", want->memory_bytes, used.memory_bytes, c->claims.memory_bytes},
+        {"bytes of disk", want->disk_bytes, used.disk_bytes, c->claims.disk_bytes},
+    };
+
+    for (size_t k = 0; k < sizeof(all) / sizeof(all[0]); k++) {
+        if (!all[k].most || all[k].used + all[k].want <= all[k].most)
+            continue;
+        local_say(i, "needs %llu %s, but %llu of %llu are reserved",
+                  (unsigned long long)all[k].want, all[k].what, (unsigned long long)all[k].used,
+                  (unsigned long long)all[k].most);
+        return false;
+    }
+    return admission_devices(locals, c, i);
+}

@@ -1,0 +1,153 @@
+#include "core/control/host/adopt.h"
+
+#include "core/control/host/exits.h"
+
+#include "core/control/catalog/versions.h"
+#include "core/control/host/app_token.h"
+#include "core/control/host/attaching.h"
+#include "core/control/host/checking.h"
+#include "core/control/host/launch.h"
+#include "core/control/host/lifecycle.h"
+#include "core/control/host/local.h"
+#include "core/control/host/rebind.h"
+
+#define SIGNAL_KILL 9
+
+static bool intended(const struct event_start *start, const struct ulid *id)
+{
+    struct ulid other;
+
+    for (size_t k = 0; k < start->locals_n; k++) {
+        if (local_intent(start->locals[k].name, &other) && ulid_equal(&other, id))
+            return true;
+    }
+    return false;
+}
+
+static const struct found_instance *find(const struct event_start *start, const struct ulid *id)
+{
+    for (uint32_t k = 0; k < start->found_n; k++) {
+        if (ulid_equal(&start->found[k].instance, id))
+            return &start->found[k];
+    }
+    return NULL;
+}
+
+/* The former daemon's view of its health is taken until the first checks say otherwise. */
+static void go_on(struct locals *locals, struct context *c, struct turn *t, struct local *i,
+                  const struct found_instance *found, const struct instance_row *says)
+{
+    i->phase = PHASE_UP;
+    i->pid = found->pid;
+    i->started_ms = found->started_ms;
+    local_set_ports(i, found->ports, found->ports_n);
+    for (uint32_t k = 0; k < i->ports_n && !attaching_has_namespace(i->spec); k++)
+        (void)ports_hold(&locals->ports, i->ports[k].port, &i->id, t->now_us);
+    local_set_waits(i, says->waits, says->waits_n);
+    checking_resume(i, t->now_us);
+    rebind_take_up(c, t, i, says);
+    launch_resolve(c, i);
+    if (found->told) {
+        lifecycle_await_end(c, t, i);
+        return;
+    }
+    local_say(i, "adopted by a restarted daemon");
+    local_write(c, t, i);
+}
+
+static void take_end(struct locals *locals, struct context *c, struct turn *t, struct local *i,
+                     const struct found_instance *found)
+{
+    i->phase = i->state == INSTANCE_STATE_STOPPING ? PHASE_ENDING : PHASE_UP;
+    lifecycle_exited(locals, c, t, i,
+                     &(struct event_exited){.exit_status = found->exit_status,
+                                            .ran_out = found->ran_out,
+                                            .lapsed = found->lapsed});
+}
+
+static void take_lost(struct locals *locals, struct context *c, struct turn *t, struct local *i)
+{
+    local_intend_no_more(t, i);
+    i->exit_status = INT64_MIN;
+    if (i->spec && i->spec->on_exit == ON_EXIT_NEVER) {
+        exits_ended(locals, c, t, i, "was gone when the daemon started");
+        return;
+    }
+    if (i->state == INSTANCE_STATE_STOPPING) {
+        local_say(i, "was gone when the daemon started");
+        lifecycle_rest(locals, c, t, i, INSTANCE_STATE_STOPPED);
+        return;
+    }
+    i->state = INSTANCE_STATE_PENDING;
+    i->pid = 0;
+    local_say(i, "was gone when the daemon started; will be restarted");
+    local_write(c, t, i);
+}
+
+static void take_up(struct locals *locals, struct context *c, struct turn *t,
+                    const struct event_start *start, const struct instance *row)
+{
+    const struct ulid *id = instance_id(row);
+    const struct found_instance *found = intended(start, id) ? find(start, id) : NULL;
+    struct local *i = local_new(locals, id);
+    bool given_up = row->given_up;
+
+    local_load(i, row, t->state);
+    app_token_recall(c, i);
+    /* A claim from before the restart may still be granted, and only this record can report that. */
+    if (i->run_ms && !i->started_ms)
+        i->ended_us = t->now_us;
+    if (found && found->running && i->spec)
+        go_on(locals, c, t, i, found, instance_says(row, &t->out->mem));
+    else if (found && !found->running && i->spec)
+        take_end(locals, c, t, i, found);
+    else if (instance_state_runs(i->state))
+        take_lost(locals, c, t, i);
+    else if (given_up)
+        local_write(c, t, i);
+}
+
+static void drop_stranger(struct turn *t, const struct found_instance *found)
+{
+    effect_log(t->out, LOG_WARN_, "instance %s is orphaned: %s", ulid_text(&found->instance).s,
+               found->running ? "it is killed" : "its files are cleaned up");
+    if (found->running)
+        lifecycle_signal(t, &found->instance, SIGNAL_KILL); /* EVENT_EXITED cleans up after it */
+    else
+        lifecycle_clean(t, &found->instance);
+}
+
+void adopt_disown(const struct locals *locals, struct context *c, struct turn *t,
+                  const struct row *row)
+{
+    const struct instance *i =
+        (row->flags & ROW_TOMBSTONE) || !bytes_starts(row->key, ulid_bytes(&c->self))
+            ? NULL
+            : catalog_instance_of(&c->catalog, row);
+
+    if (i && !i->done && !local_find(locals, instance_id(i)))
+        (void)context_delete(c, t, TABLE_ID_INSTANCE, row->key, /* major= */ 0);
+}
+
+void adopt(struct locals *locals, struct context *c, struct turn *t,
+           const struct event_start *start)
+{
+    struct bytes self = ulid_bytes(&c->self);
+    const struct row *row;
+
+    for (uint32_t k = 0; k < start->found_n; k++) {
+        const struct found_instance *found = &start->found[k];
+        const struct instance *held = catalog_instance(&c->catalog, &c->self, &found->instance);
+
+        if (!held || !intended(start, &found->instance) ||
+            !version_spec(t->state, &held->service->id, instance_spec(held), &t->out->mem))
+            drop_stranger(t, found);
+    }
+    row = state_first(t->state, TABLE_ID_INSTANCE, self);
+    for (; row; row = state_next(t->state, row, self)) {
+        const struct instance *i = catalog_instance_of(&c->catalog, row);
+
+        if (i)
+            take_up(locals, c, t, start, i);
+    }
+}

@@ -1,0 +1,432 @@
+#include "core/control/host/arrival.h"
+
+#include "core/control/common/context.h"
+#include "core/control/host/data_dirs.h"
+#include "core/control/host/preflight.h"
+#include "core/control/placement/hold.h"
+#include "core/control/services/own_users.h"
+#include "core/state/journal.h"
+#include "lib/base/mem.h"
+
+void arrivals_deinit(struct arrivals *a)
+{
+    mem_free(a->items);
+}
+
+static const struct placement *placement_of(const struct context *c, const struct arrival *a)
+{
+    const struct service *s = catalog_get(&c->catalog, &a->service);
+
+    return s && s->known ? catalog_placement(s, &a->slot) : NULL;
+}
+
+/* ---- told ---- */
+
+static void tell(struct context *c, struct turn *t, const struct arrival *a, const char *note)
+{
+    const struct service *s = catalog_get(&c->catalog, &a->service);
+    const struct service_spec *spec = service_spec(&c->catalog, s);
+
+    data_dirs_arrive(c, t, spec ? spec_data_dir(spec) : s->row.name, &a->slot, &a->data,
+                     bytes_str(note));
+}
+
+static void ask(struct context *c, struct turn *t, const struct arrival *a, enum hand_step step)
+{
+    const struct member *m = members_get(c->catalog.members, &a->source);
+    struct bytes uri = m ? member_uri(m, ADDR_ROLE_BULK) : (struct bytes){0};
+    struct slot_hand request = {.instance = a->instance,
+                                .step = step,
+                                .successor = a->successor,
+                                .started_ms = a->started_ms,
+                                .data = a->data,
+                                .job = a->job ? a->service : (struct ulid){{0}}};
+    struct buf out = {0};
+
+    slot_hand_encode(&out, &request);
+    if (uri.len)
+        post_send(t->post, t->out, uri, WIRE_SLOT_HAND, buf_bytes(&out), /* correlation= */ 0);
+    buf_deinit(&out);
+}
+
+/* ---- steps ---- */
+
+static void bring(struct context *c, struct turn *t, struct arrival *a, enum data_pass pass)
+{
+    const struct service *s = catalog_get(&c->catalog, &a->service);
+    const struct service_spec *spec = service_spec(&c->catalog, s);
+    const struct member *m = members_get(c->catalog.members, &a->source);
+    struct buf slot = {0};
+
+    slot_print(&slot, &a->slot);
+    a->number = ++c->transfers;
+    effects_add(
+        t->out,
+        &(struct effect){
+            .kind = EFFECT_MOVE_DATA,
+            .move_data = {.number = a->number,
+                          .pass = pass,
+                          .cluster = t->post->cluster,
+                          .service = arena_bytes(&t->out->mem, spec_data_dir(spec)),
+                          .slot = arena_bytes(&t->out->mem, buf_bytes(&slot)),
+                          .user = spec->container.image.len
+                                      ? bytes_str("root") /* its users are its own */
+                                      : own_users_text(spec, &t->out->mem),
+                          .from = a->source,
+                          .uri = m ? member_uri(m, ADDR_ROLE_BULK) : (struct bytes){0},
+                          .numeric_ids = spec->container.image.len &&
+                                         members_feature(c->catalog.members) >= FEATURE_STORAGE,
+                          .data = a->data}});
+    buf_deinit(&slot);
+}
+
+static void begin_again(struct arrival *a, kith_time at_us)
+{
+    a->step = ARRIVAL_PROBE;
+    a->number = 0;
+    a->passes = 0;
+    a->next_us = at_us;
+}
+
+static void fail(struct context *c, struct turn *t, struct arrival *a, struct bytes why)
+{
+    const struct service *s = catalog_get(&c->catalog, &a->service);
+    struct arena mem = {0};
+    const char *note = arena_printf(&mem, "%.200s; retries in %lld s", arena_str(&mem, why),
+                                    (long long)(a->pause_us / KITH_SEC));
+
+    if (a->step > ARRIVAL_LIVE)
+        ask(c, t, a, HAND_STEP_GO_ON);
+    begin_again(a, t->now_us + a->pause_us);
+    a->pause_us = kith_time_min(2 * a->pause_us, ARRIVAL_PAUSE_MAX);
+    journal_add(t->journal, t->wall_us / KITH_MS, "data-stay", s->row.name,
+                "from " BYTES_FMT " to " BYTES_FMT ": %s",
+                BYTES_ARG(node_name(&c->catalog, &a->source)),
+                BYTES_ARG(node_name(&c->catalog, &c->self)), note);
+    tell(c, t, a, note);
+    arena_deinit(&mem);
+}
+
+static const struct service_spec *spec_of(const struct context *c, const struct arrival *a)
+{
+    return service_spec(&c->catalog, catalog_get(&c->catalog, &a->service));
+}
+
+/* Its instance is stopped together with everything else that mounts them. */
+static bool awaits_volumes(const struct context *c, const struct arrival *a)
+{
+    const struct volume *anchor = volumes_anchor(&c->catalog, spec_of(c, a));
+
+    return anchor && !ulid_equal(&anchor->home, &c->self);
+}
+
+static void step(struct context *c, struct turn *t, struct arrival *a)
+{
+    if (t->now_us < a->next_us)
+        return;
+    switch (a->step) {
+    case ARRIVAL_PROBE:
+        a->next_us = KITH_NEVER;
+        a->number = preflight_ask(c, t, spec_of(c, a));
+        break;
+    case ARRIVAL_LIVE:
+        a->next_us = KITH_NEVER;
+        if (!a->number) {
+            tell(c, t, a, "the data is being transferred");
+            bring(c, t, a, DATA_PASS_LIVE);
+        }
+        break;
+    case ARRIVAL_END:
+    case ARRIVAL_LAST:
+        a->next_us = t->now_us + (a->step == ARRIVAL_END && !a->job ? ARRIVAL_ASK : ARRIVAL_HOLD);
+        if (!awaits_volumes(c, a))
+            ask(c, t, a, HAND_STEP_END);
+        break;
+    case ARRIVAL_GIVE:
+        a->next_us = t->now_us + ARRIVAL_ASK;
+        a->may_be_given = true;
+        ask(c, t, a, HAND_STEP_GIVE);
+        break;
+    }
+}
+
+/* ---- which ---- */
+
+/* It is to come here, and can. */
+static bool is_coming(const struct context *c, const struct placement *p)
+{
+    if (!ulid_equal(&p->row.to, &c->self) || ulid_equal(&p->row.node, &c->self))
+        return false;
+    const struct service *s = catalog_get(&c->catalog, &p->service);
+
+    return s && s->known && (s->job || !ulid_is_zero(&p->row.node)) && !c->leaving && !c->halting &&
+           service_active(&c->catalog, s) && hold_counts(service_spec(&c->catalog, s)) &&
+           !hold_volume(&c->catalog, p);
+}
+
+static struct arrival *find(const struct arrivals *all, const struct placement *p)
+{
+    for (uint32_t k = 0; k < all->count; k++) {
+        struct arrival *a = &all->items[k];
+
+        if (ulid_equal(&a->service, &p->service) && slot_compare(&a->slot, &p->slot) == 0)
+            return a;
+    }
+    return NULL;
+}
+
+static void take_new(struct arrivals *all, struct context *c, struct turn *t)
+{
+    struct placement *p;
+
+    TREE_FOREACH (p, here_tree, &c->catalog.here) {
+        if (!is_coming(c, p)) /* most are not, and this is looked at with every change */
+            continue;
+        struct holding is = hold_of(&c->catalog, p);
+
+        bool job = catalog_get(&c->catalog, &p->service)->job;
+
+        if (job ? ulid_is_zero(&is.lineage) : !ulid_equal(&is.node, &p->row.node))
+            continue;
+        struct arrival *a = find(all, p);
+
+        if (a && !a->over)
+            continue;
+        bool may_be_given = a && a->may_be_given;
+
+        if (!a) {
+            all->items = mem_grow(all->items, all->count + 1, sizeof(*all->items));
+            a = &all->items[all->count++];
+        }
+        *a = (struct arrival){
+            .service = p->service,
+            .source = is.node,
+            .job = job,
+            .slot = p->slot,
+            .instance = job ? is.lineage : p->row.instance,
+            .successor = turn_ulid(t),
+            .data = ulid_is_zero(&is.lineage) ? p->row.instance : is.lineage,
+            .pause_us = ARRIVAL_PAUSE,
+            .may_be_given = may_be_given,
+        };
+    }
+}
+
+/* ---- what is left over ---- */
+
+/* Nothing can begin here with it any more. */
+static bool is_useless(const struct context *c, const struct placement *p)
+{
+    const struct instance *successor = p ? catalog_placed(&c->catalog, p) : NULL;
+    struct holding is = hold_of(&c->catalog, p);
+
+    if (!p)
+        return true; /* its service is gone */
+    return !ulid_equal(&is.node, &c->self) && !ulid_equal(&p->row.node, &c->self) &&
+           (ulid_is_zero(&p->row.node) || (successor && instance_healthy(&c->catalog, successor)));
+}
+
+static const struct placement *placement_by_text(const struct context *c, struct bytes service,
+                                                 struct bytes slot)
+{
+    const struct service *s = catalog_find(&c->catalog, service);
+    struct placement *p, *ret = NULL;
+    struct buf text = {0};
+
+    TREE_FOREACH_FROM(p, placement_tree, s ? service_placements(s) : NULL)
+    {
+        buf_reset(&text);
+        slot_print(&text, &p->slot);
+        if (bytes_equal(buf_bytes(&text), slot))
+            ret = p;
+    }
+    buf_deinit(&text);
+    return ret;
+}
+
+/* Of what the daemon brought before it was restarted nothing but its row is known. */
+static void look_for_left_over(struct arrivals *all, struct context *c, struct turn *t)
+{
+    struct ulid *found;
+    struct arena mem = {0};
+    uint32_t count = data_dirs_arriving(c, t, &found, &mem);
+
+    all->looked = true;
+    for (uint32_t k = 0; k < count; k++) {
+        struct data_row row;
+
+        if (!data_dirs_read(c, t, &found[k], &row, &mem))
+            continue;
+        const struct placement *p = placement_by_text(c, row.service, row.slot);
+
+        if (!p) {
+            data_dirs_leave(c, t, &found[k]);
+            continue;
+        }
+        all->items = mem_grow(all->items, all->count + 1, sizeof(*all->items));
+        all->items[all->count++] =
+            (struct arrival){.service = p->service,
+                             .slot = p->slot,
+                             .data = found[k],
+                             .job = catalog_get(&c->catalog, &p->service)->job,
+                             .may_be_given = true,
+                             .over = true};
+    }
+    arena_deinit(&mem);
+}
+
+/* Unless it has its place by now. False: it has. */
+static bool give_up(struct context *c, struct turn *t, struct arrival *a, const struct placement *p)
+{
+    const struct service *s = catalog_get(&c->catalog, &a->service);
+
+    if (p && ulid_equal(&p->row.node, &c->self) && ulid_equal(&p->row.instance, &a->successor))
+        return false;
+    struct holding is = hold_of(&c->catalog, p);
+
+    if (a->job && ulid_equal(&is.node, &c->self) && spec_of(c, a)) {
+        data_dirs_arrived(c, t, spec_data_dir(spec_of(c, a)), &a->slot, &a->data);
+        return false;
+    }
+    if (a->step > ARRIVAL_LIVE)
+        ask(c, t, a, HAND_STEP_GO_ON);
+    if (s && s->known && service_spec(&c->catalog, s))
+        bring(c, t, a, DATA_PASS_GIVE_UP);
+    a->over = true;
+    a->next_us = t->now_us;
+    return true;
+}
+
+/* Returns when to ask again. A slot without an instance has no host to ask. */
+static kith_time ask_whether_given(struct context *c, struct turn *t, struct arrival *a,
+                                   const struct placement *p)
+{
+    struct ulid holder = hold_of(&c->catalog, p).node;
+
+    if (!node_lives(&c->catalog, &holder) || (!a->job && ulid_is_zero(&p->row.node)))
+        return KITH_NEVER;
+    if (t->now_us >= a->next_us) {
+        a->source = holder;
+        a->instance = a->job ? a->data : p->row.instance;
+        a->next_us = t->now_us + ARRIVAL_HOLD;
+        ask(c, t, a, HAND_STEP_GO_ON);
+    }
+    return a->next_us;
+}
+
+static void drop(struct arrivals *all, uint32_t k)
+{
+    all->items[k] = all->items[--all->count];
+}
+
+kith_time arrivals_settle(struct arrivals *all, const struct locals *locals, struct context *c,
+                          struct turn *t)
+{
+    kith_time at_us = KITH_NEVER;
+
+    if (!all->looked)
+        look_for_left_over(all, c, t);
+    take_new(all, c, t);
+    for (uint32_t k = all->count; k-- > 0;) {
+        struct arrival *a = &all->items[k];
+        const struct placement *p = placement_of(c, a);
+
+        if (!a->over &&
+            (!p || !is_coming(c, p) || (!a->job && !ulid_equal(&p->row.instance, &a->instance))) &&
+            !give_up(c, t, a, p)) {
+            drop(all, k);
+            continue;
+        }
+        if (a->over) {
+            if (!is_useless(c, p) || data_dirs_are_used(locals, &a->service, &a->slot))
+                continue;
+            if (p && a->may_be_given) {
+                at_us = kith_time_min(at_us, ask_whether_given(c, t, a, p));
+                continue;
+            }
+            data_dirs_leave(c, t, &a->data);
+            drop(all, k);
+            continue;
+        }
+        /* A pass takes the copy that is here as its starting point. */
+        if (!node_lives(&c->catalog, &a->source) ||
+            data_dirs_are_used(locals, &a->service, &a->slot)) {
+            begin_again(a, t->now_us);
+            continue;
+        }
+        if (a->may_be_given && a->step == ARRIVAL_PROBE) {
+            at_us = kith_time_min(at_us, ask_whether_given(c, t, a, p));
+            continue;
+        }
+        step(c, t, a);
+        at_us = kith_time_min(at_us, a->next_us);
+    }
+    return at_us;
+}
+
+/* ---- answers ---- */
+
+void arrivals_moved(struct arrivals *all, struct locals *locals, struct context *c, struct turn *t,
+                    const struct event_data_moved *e)
+{
+    uint32_t k = 0;
+
+    while (k < all->count && (all->items[k].over || all->items[k].number != e->number))
+        k++;
+    if (k == all->count)
+        return;
+    struct arrival *a = &all->items[k];
+
+    a->number = 0;
+    a->next_us = t->now_us;
+    if (!ulid_is_zero(&e->aside) && !ulid_equal(&e->aside, &a->data) && spec_of(c, a))
+        data_dirs_keep_aside(locals, c, t, spec_of(c, a), &a->slot, &e->aside);
+    if (e->why.len) {
+        fail(c, t, a, e->why);
+    } else if (a->step == ARRIVAL_PROBE) {
+        a->step = ARRIVAL_LIVE;
+    } else if (a->step == ARRIVAL_LAST) {
+        a->step = ARRIVAL_GIVE;
+    } else if (a->step == ARRIVAL_LIVE) {
+        /* Or another one would find as much: the list of very many files is that long. */
+        bool enough = e->bytes < ARRIVAL_LITTLE || e->bytes > a->bytes / 2;
+
+        if ((a->passes++ > 0 && enough) || a->passes == ARRIVAL_PASSES)
+            a->step = ARRIVAL_END;
+        a->bytes = e->bytes;
+    }
+}
+
+void arrivals_handed(struct arrivals *all, struct context *c, struct turn *t,
+                     const struct incoming *in)
+{
+    struct slot_handed answer;
+    struct arena mem = {0};
+    struct wire_error err;
+
+    if (slot_handed_decode(&answer, in->payload, &mem, &err) == 0) {
+        for (uint32_t k = 0; k < all->count; k++) {
+            struct arrival *a = &all->items[k];
+
+            if (!ulid_equal(&a->instance, &answer.instance) || !ulid_equal(&a->source, &in->who.id))
+                continue;
+            if (a->over || a->step == ARRIVAL_PROBE) {
+                if (answer.step == HAND_STEP_GO_ON && !answer.given)
+                    a->may_be_given = false;
+            } else if (a->step == ARRIVAL_END && answer.ended) {
+                a->step = ARRIVAL_LAST;
+                a->started_ms = answer.started_ms;
+                a->next_us = t->now_us + ARRIVAL_HOLD;
+                bring(c, t, a, DATA_PASS_LAST);
+            } else if (a->step == ARRIVAL_GIVE && answer.step == HAND_STEP_GIVE && !answer.given) {
+                fail(c, t, a,
+                     bytes_str(
+                         a->job
+                             ? "a run started in the meantime"
+                             : "it runs on its original host again, after the transfer timed out"));
+            }
+        }
+        c->dirty = true;
+    }
+    arena_deinit(&mem);
+}

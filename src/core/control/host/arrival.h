@@ -1,0 +1,68 @@
+#ifndef KITH_CONTROL_ARRIVAL_H
+#define KITH_CONTROL_ARRIVAL_H
+/*
+ * Slots that move to this host with their data, as their placement specifies.
+ *
+ *   probe   this host checks that it could start the instance, and fetches its image (preflight.h)
+ *   live    the data is copied while the instance still runs at the source, repeatedly until a pass changes little
+ *   end     the source is asked to stop the instance (handing.h)
+ *   last    the remaining changes are copied; the source is asked to keep waiting
+ *   give    the source is asked to name the successor, which then starts here like any other instance
+ *
+ * After any failure the instance continues at the source, and the move starts again after a delay that doubles. The
+ * data's row shows the progress (data_dirs.h).
+ *
+ * If the slot goes elsewhere after all, or the daemon restarts in the meantime, the copy is left over. It is removed
+ * once the slot is healthy on another host.
+ *
+ * Once this host has requested the slot, its copy may be the authoritative one, whatever its rows show. So it neither
+ * removes the copy nor starts another pass until the source has confirmed that it still has the slot.
+ */
+#include "core/control/catalog/instances.h"
+#include "core/state/turn.h"
+
+#define ARRIVAL_PASSES 5 /* live ones at most */
+#define ARRIVAL_LITTLE                                                                             \
+    (UINT64_C(4) << 20)                  /* bytes of a pass after which the last one is soon done */
+#define ARRIVAL_ASK       (50 * KITH_MS) /* its host, while everybody waits */
+#define ARRIVAL_HOLD      (2 * KITH_SEC) /* and while data are brought */
+#define ARRIVAL_PAUSE     (10 * KITH_SEC) /* after the first failure */
+#define ARRIVAL_PAUSE_MAX (10 * KITH_MIN)
+
+struct context;
+struct locals;
+
+enum arrival_step { ARRIVAL_PROBE, ARRIVAL_LIVE, ARRIVAL_END, ARRIVAL_LAST, ARRIVAL_GIVE };
+
+struct arrival {
+    struct ulid service, source; /* the host that has it */
+    struct slot slot;
+    struct ulid instance, successor; /* there, and here */
+    struct ulid data;
+    enum arrival_step step;
+    uint64_t number; /* of the pass under way; 0: none */
+    unsigned passes;
+    uint64_t bytes;     /* of the last pass */
+    int64_t started_ms; /* of the one that has ended */
+    kith_time next_us, pause_us;
+    bool job;          /* `instance` is the lineage, since none runs while the data move */
+    bool may_be_given; /* see above */
+    bool over;         /* it is left over; then only service, slot and data are known */
+};
+
+struct arrivals { /* a zeroed one is valid and empty */
+    struct arrival *items;
+    uint32_t count;
+    bool looked; /* what an earlier run of the daemon left was taken up */
+};
+
+void arrivals_deinit(struct arrivals *a);
+kith_time arrivals_settle(struct arrivals *arrivals, const struct locals *locals, struct context *c,
+                          struct turn *t);
+void arrivals_moved(struct arrivals *arrivals, struct locals *locals, struct context *c,
+                    struct turn *t, const struct event_data_moved *e);
+/* Message slot_handed. */
+void arrivals_handed(struct arrivals *arrivals, struct context *c, struct turn *t,
+                     const struct incoming *in);
+
+#endif

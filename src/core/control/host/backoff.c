@@ -1,0 +1,76 @@
+#include "core/control/host/backoff.h"
+
+/* ---- restarts ---- */
+
+static void forget_old(struct restarts *r, kith_time before_us)
+{
+    uint32_t kept = 0;
+
+    for (uint32_t i = 0; i < r->count; i++) {
+        if (r->at_us[i] > before_us)
+            r->at_us[kept++] = r->at_us[i];
+    }
+    r->count = kept;
+}
+
+static void remember(struct restarts *r, kith_time now_us)
+{
+    if (r->count == RESTARTS_KEPT) {
+        for (uint32_t i = 1; i < RESTARTS_KEPT; i++)
+            r->at_us[i - 1] = r->at_us[i];
+        r->count--;
+    }
+    r->at_us[r->count++] = now_us;
+}
+
+bool restart_again(struct restarts *r, const struct restart_policy *policy, bool well,
+                   kith_time now_us, kith_time *ret_wait_us)
+{
+    uint32_t max = policy->max < RESTARTS_KEPT ? policy->max : RESTARTS_KEPT;
+
+    if (policy->per_ms)
+        forget_old(r, now_us - policy->per_ms * KITH_MS);
+    if (max && r->count >= max)
+        return false;
+    if (well || r->quick > r->count)
+        r->quick = well ? 0 : r->count;
+    uint32_t n = policy->backoff_ms_n;
+    uint32_t index = r->quick < n ? r->quick : n - 1;
+
+    r->quick++;
+    *ret_wait_us = n ? policy->backoff_ms[index] * KITH_MS : RESTART_WAIT;
+    remember(r, now_us);
+    return true;
+}
+
+void restart_forget(struct restarts *r)
+{
+    *r = (struct restarts){0};
+}
+
+/* ---- flap damping ---- */
+
+uint32_t flap_hold(const struct flap *f)
+{
+    uint32_t hold = FLAP_HOLD;
+
+    for (uint32_t falls = FLAP_FALLS; falls < f->falls && hold < FLAP_HOLD_MOST; falls++)
+        hold *= 2;
+    return hold;
+}
+
+void flap_note(struct flap *f, bool was_healthy, bool healthy)
+{
+    if (!healthy) {
+        *f = (struct flap){.falls = f->falls + was_healthy};
+        return;
+    }
+    if (!was_healthy)
+        f->damped = flap_flaps(f);
+    else if (f->falls)
+        f->steady++;
+    if (f->steady >= flap_hold(f))
+        f->damped = false;
+    if (f->steady >= FLAP_CALM)
+        *f = (struct flap){0};
+}

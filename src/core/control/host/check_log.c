@@ -1,0 +1,97 @@
+#include "core/control/host/check_log.h"
+
+#include "core/wire/text.h"
+#include "lib/base/mem.h"
+
+#include <string.h>
+
+#define LOOK_BACK 8u /* for an equal output: checks of several roles take turns */
+
+struct output {
+    uint16_t references, len;
+    uint8_t data[];
+};
+
+struct check_entry {
+    int64_t at_ms;
+    struct output *output;
+    uint32_t took_us;
+    uint8_t role;
+    bool ok;
+};
+
+static void release(struct output *o)
+{
+    if (o && !--o->references)
+        mem_free(o);
+}
+
+void check_log_deinit(struct check_log *l)
+{
+    for (uint32_t k = 0; k < l->count; k++)
+        release(l->entries[k].output);
+    mem_free(l->entries);
+    *l = (struct check_log){0};
+}
+
+/* 0 is the newest. */
+static const struct check_entry *entry_back(const struct check_log *l, uint32_t back)
+{
+    return &l->entries[(l->next + CHECK_LOG_KEPT - 1 - back) % CHECK_LOG_KEPT];
+}
+
+static struct output *share(const struct check_log *l, struct bytes text)
+{
+    struct output *o;
+
+    for (uint32_t back = 0; back < l->count && back < LOOK_BACK; back++) {
+        o = entry_back(l, back)->output;
+        if (bytes_equal(bytes_of(o->data, o->len), text)) {
+            o->references++;
+            return o;
+        }
+    }
+    o = mem_alloc(sizeof(*o) + text.len);
+    o->references = 1;
+    o->len = (uint16_t)text.len;
+    if (text.len)
+        memcpy(o->data, text.data, text.len);
+    return o;
+}
+
+void check_log_add(struct check_log *l, const struct check_record *record)
+{
+    struct output *output = share(l, wire_text_clip(record->output, CHECK_RECORD_OUTPUT_MAX));
+
+    if (!l->entries)
+        l->entries = mem_alloc(CHECK_LOG_KEPT * sizeof(*l->entries));
+    release(l->entries[l->next].output);
+    l->entries[l->next] = (struct check_entry){
+        .at_ms = record->at_ms,
+        .output = output,
+        .took_us = record->took_us < UINT32_MAX ? (uint32_t)record->took_us : UINT32_MAX,
+        .role = (uint8_t)record->role,
+        .ok = record->ok,
+    };
+    l->next = (l->next + 1) % CHECK_LOG_KEPT;
+    l->count += l->count < CHECK_LOG_KEPT;
+}
+
+const struct check_record *check_log_read(const struct check_log *l, struct arena *mem)
+{
+    struct check_record *all = arena_array(mem, l->count, sizeof(*all));
+
+    for (uint32_t back = 0; back < l->count; back++) {
+        const struct check_entry *e = entry_back(l, back);
+
+        all[back] = (struct check_record){
+            .at_ms = e->at_ms,
+            .role = (enum check_role)e->role,
+            .ok = e->ok,
+            .took_us = e->took_us,
+            .output = wire_text_make(mem, bytes_of(e->output->data, e->output->len),
+                                     CHECK_RECORD_OUTPUT_MAX),
+        };
+    }
+    return all;
+}

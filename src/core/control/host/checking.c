@@ -1,0 +1,435 @@
+#include "core/control/host/checking.h"
+
+#include "core/control/common/check_text.h"
+#include "core/control/host/exits.h"
+#include "core/control/host/launch.h"
+#include "core/control/host/rebind.h"
+#include "core/control/services/edges.h"
+#include "core/control/services/progress.h"
+#include "core/state/hash.h"
+#include "lib/base/url.h"
+
+#include <string.h>
+
+/* In the numbers of startup and liveness checks, which never run at the same time and share i->vital. */
+#define VITAL (UINT64_C(1) << 48)
+
+static bool has_readiness(const struct local *i)
+{
+    return i->spec->check.kind != CHECK_KIND_NONE;
+}
+
+/* NULL: neither is to run. */
+static const struct check_spec *vital_check(const struct local *i)
+{
+    return i->starts_up ? i->spec->startup : i->spec->liveness;
+}
+
+/* ---- its state ---- */
+
+static bool is_ready(const struct local *i)
+{
+    return !i->starts_up && (has_readiness(i) ? i->health.healthy : i->rebind != REBIND_LOST);
+}
+
+static bool waits(const struct local *i)
+{
+    for (uint32_t k = 0; k < i->waits_n; k++) {
+        if (edges_on_loss_of(i->spec, i->waits[k]) == ON_LOSS_WAIT)
+            return true;
+    }
+    return false;
+}
+
+static enum instance_state state_of(const struct local *i)
+{
+    if (is_ready(i))
+        return waits(i) || i->flap.damped ? INSTANCE_STATE_UNHEALTHY : INSTANCE_STATE_RUNNING;
+    return i->state == INSTANCE_STATE_STARTING ? INSTANCE_STATE_STARTING : INSTANCE_STATE_UNHEALTHY;
+}
+
+void checking_review(struct context *c, struct turn *t, struct local *i)
+{
+    i->state = state_of(i);
+    local_write(c, t, i);
+}
+
+bool checking_excuses(const struct local *i)
+{
+    return i->starts_up || i->flap.damped || waits(i);
+}
+
+static bool has_lived(const struct local *i)
+{
+    return !i->starts_up && (!i->spec->liveness || i->lived);
+}
+
+/* True: it has come up well just now. */
+static bool lasts(struct local *i, kith_time now_us)
+{
+    bool well = has_readiness(i) ? i->health.healthy && i->health.passes >= i->spec->check.pass
+                                 : now_us >= i->lasts_us && !listening_is_awaited(&i->listening);
+
+    if (i->lasted || !well || !has_lived(i))
+        return false;
+    i->lasted = true;
+    return true;
+}
+
+/* ---- beginning and end ---- */
+
+static void begin_checks(struct local *i, kith_time now_us)
+{
+    i->health.salt = hash64(ulid_bytes(&i->id)) | 1;
+    i->vital.salt = i->health.salt + 2;
+    i->vital.number |= VITAL;
+    health_begin(&i->vital, now_us);
+    if (!i->starts_up)
+        health_begin(&i->health, now_us);
+    i->lasts_us = now_us + min_up_us(i->spec);
+}
+
+void checking_begin(struct local *i, kith_time now_us)
+{
+    i->starts_up = i->spec->startup != NULL;
+    i->lived = false;
+    i->said_us = now_us;
+    begin_checks(i, now_us);
+    i->state = INSTANCE_STATE_STARTING;
+    i->state = state_of(i);
+}
+
+void checking_resume(struct local *i, kith_time now_us)
+{
+    bool was_running = i->state == INSTANCE_STATE_RUNNING;
+
+    if (!was_running && i->state != INSTANCE_STATE_UNHEALTHY) {
+        checking_begin(i, now_us);
+        return;
+    }
+    i->starts_up = false;
+    i->lived = i->lasted;
+    begin_checks(i, now_us);
+    i->health.healthy = was_running;
+}
+
+static void end_startup(struct local *i, kith_time now_us)
+{
+    i->starts_up = false;
+    begin_checks(i, now_us);
+}
+
+void checking_renew(struct local *i, bool other_check, kith_time now_us)
+{
+    if (i->starts_up && !i->spec->startup)
+        end_startup(i, now_us);
+    if (i->state == INSTANCE_STATE_RUNNING) /* also by a check that it did not have until now */
+        i->health.healthy = true;
+    if (other_check) {
+        i->lasted = i->lived = false;
+        health_renew(&i->health, now_us);
+        health_renew(&i->vital, now_us);
+    }
+    if (has_readiness(i)) {
+        i->listening = (struct listening){0};
+    } else {
+        i->flap = (struct flap){0};
+        i->lasted = i->lasted || (has_lived(i) && !listening_is_awaited(&i->listening));
+    }
+    i->state = state_of(i);
+}
+
+void checking_end(struct local *i)
+{
+    health_end(&i->health);
+    health_end(&i->vital);
+    i->listening = (struct listening){0};
+    i->flap = (struct flap){0};
+}
+
+void checking_pause(struct local *i, bool paused, kith_time now_us)
+{
+    i->paused = paused;
+    i->health.asked = i->vital.asked = false;
+    health_soon(&i->health, now_us);
+    health_soon(&i->vital, now_us);
+}
+
+/* ---- results ---- */
+
+/* Why it does not get healthy. Others are notified of it once that has lasted, and when it is another reason. */
+static void say_failing(struct context *c, struct turn *t, struct local *i, struct bytes why)
+{
+    local_say(i, "not %s yet: " BYTES_FMT, i->starts_up ? "started up" : "healthy", BYTES_ARG(why));
+    uint64_t hash = hash64(buf_bytes(&i->reason));
+
+    if ((i->fails && hash == i->said) ||
+        t->now_us < i->said_us + (i->fails ? CHECKING_SAY_AGAIN : CHECKING_SAY_FIRST))
+        return;
+    i->said = hash;
+    i->said_us = t->now_us;
+    i->fails = i->starts_up ? i->vital.fails : i->health.fails;
+    local_write(c, t, i);
+}
+
+static bool others_serve(const struct context *c, const struct local *i)
+{
+    const struct instance *other;
+
+    INSTANCES_FOREACH (other, service_instances(catalog_get(&c->catalog, &i->service))) {
+        if (!ulid_equal(instance_id(other), &i->id) && instance_serves(&c->catalog, other))
+            return true;
+    }
+    return false;
+}
+
+static void say_readiness(struct local *i, struct bytes output)
+{
+    const char *flaps = flap_flaps(&i->flap) ? " (flapping)" : "";
+
+    if (!i->health.healthy)
+        local_say(i, "unhealthy%s: " BYTES_FMT, flaps, BYTES_ARG(output));
+    else if (i->flap.damped)
+        local_say(i,
+                  "it is flapping, and gets traffic again once it has been healthy for %u checks",
+                  flap_hold(&i->flap));
+    else if (waits(i))
+        local_say(i, "passes its check, and waits for " BYTES_FMT, BYTES_ARG(i->waits[0]));
+    else
+        local_say(i, "healthy%s: " BYTES_FMT, flaps, BYTES_ARG(output));
+}
+
+static bool take_readiness(struct context *c, struct turn *t, struct local *i,
+                           const struct event_checked *e)
+{
+    bool starting = i->state == INSTANCE_STATE_STARTING, was = i->health.healthy;
+    struct flap before = i->flap;
+    bool changed =
+        health_result(&i->health, &i->spec->check, e->number, e->ok, starting, t->now_us);
+
+    if (starting && health_is_overdue(&i->health, &i->spec->check, t->now_us)) {
+        i->state = INSTANCE_STATE_UNHEALTHY;
+        changed = true;
+    }
+    flap_note(&i->flap, was, i->health.healthy);
+    i->flap.damped = i->flap.damped && others_serve(c, i);
+    changed =
+        changed || before.damped != i->flap.damped || flap_flaps(&before) != flap_flaps(&i->flap);
+    if (changed)
+        say_readiness(i, e->text);
+    if (lasts(i, t->now_us) || changed) {
+        checking_review(c, t, i);
+        return true;
+    }
+    if (starting && !e->ok)
+        say_failing(c, t, i, e->text);
+    return starting && !e->ok;
+}
+
+static bool has_failed(const struct local *i)
+{
+    return i->vital.fails && i->vital.fails >= vital_check(i)->fail;
+}
+
+static bool take_startup(struct context *c, struct turn *t, struct local *i,
+                         const struct event_checked *e)
+{
+    if (i->vital.healthy) {
+        end_startup(i, t->now_us);
+        i->fails = 0;
+        local_say(i, "started up: " BYTES_FMT, BYTES_ARG(e->text));
+        checking_review(c, t, i);
+    } else if (has_failed(i)) {
+        exits_check_failed(c, t, i, e->text);
+    } else if (!e->ok) {
+        say_failing(c, t, i, e->text);
+    }
+    return true;
+}
+
+/* Its process has shown that it is past its start, or has had the time. */
+static bool is_past_start(const struct local *i, kith_time now_us)
+{
+    return i->spec->startup || i->lived ||
+           (has_readiness(i) ? i->state != INSTANCE_STATE_STARTING : now_us >= i->lasts_us);
+}
+
+static bool take_liveness(struct context *c, struct turn *t, struct local *i,
+                          const struct event_checked *e)
+{
+    i->lived = i->lived || e->ok;
+    if (!is_past_start(i, t->now_us) ||
+        (!i->lived && t->now_us < i->vital.began_us + i->spec->liveness->start_period_ms * KITH_MS))
+        i->vital.fails = 0;
+    if (has_failed(i))
+        exits_check_failed(c, t, i, e->text);
+    else if (lasts(i, t->now_us))
+        local_write(c, t, i);
+    else
+        return false;
+    return true;
+}
+
+static void count(struct context *c, const struct turn *t, struct local *i, enum check_role role,
+                  const struct event_checked *e)
+{
+    uint64_t took_us = e->took_us > 0 ? (uint64_t)e->took_us : 0;
+
+    if (e->ok)
+        c->counts.checks_passed++;
+    else
+        c->counts.checks_failed++;
+    i->figures.checks++;
+    i->figures.passed += e->ok;
+    i->figures.took_us += took_us;
+    check_log_add(&i->results, &(struct check_record){.at_ms = t->wall_us / KITH_MS,
+                                                      .role = role,
+                                                      .ok = e->ok,
+                                                      .took_us = took_us,
+                                                      .output = e->text});
+}
+
+/* NULL: the service no longer has the check. */
+static const struct check_spec *check_of(const struct local *i, const struct event_checked *e)
+{
+    return !i->spec ? NULL : e->number & VITAL ? vital_check(i) : &i->spec->check;
+}
+
+struct bytes checking_redact(const struct local *i, const struct event_checked *e,
+                             struct arena *mem)
+{
+    const struct check_spec *spec = check_of(i, e);
+    const struct bytes get = bytes_str("GET ");
+
+    if (!bytes_starts(e->text, get) || !spec || spec->kind != CHECK_KIND_HTTP)
+        return e->text;
+    const uint8_t *end = e->text.data + e->text.len;
+    const uint8_t *rest = memchr(e->text.data + get.len, ' ', e->text.len - get.len);
+    struct bytes path = url_redact(spec->path, mem);
+
+    rest = rest ? rest - (rest[-1] == ':') : end;
+    return bytes_str(arena_printf(mem, "GET " BYTES_FMT BYTES_FMT, BYTES_ARG(path),
+                                  BYTES_ARG(bytes_of(rest, (size_t)(end - rest)))));
+}
+
+/* The text as it may go into the instance's row. The check may have been replaced while it ran, so the text decides. */
+static struct bytes public_text(struct bytes text)
+{
+    bool by_network =
+        bytes_starts(text, bytes_str("GET ")) || bytes_starts(text, bytes_str("connect "));
+
+    return by_network ? text : check_text_result(text, 1);
+}
+
+bool checking_result(struct context *c, struct turn *t, struct local *i,
+                     const struct event_checked *e)
+{
+    const struct health *h = e->number & VITAL ? &i->vital : &i->health;
+    struct event_checked result = *e;
+
+    if (i->phase != PHASE_UP || i->paused || !h->asked || h->number != e->number)
+        return false;
+    result.text = public_text(e->text);
+    if (h == &i->health) {
+        count(c, t, i, CHECK_ROLE_READINESS, e);
+        return has_readiness(i) && take_readiness(c, t, i, &result);
+    }
+    if (!vital_check(i))
+        return false; /* its service has it no longer */
+    count(c, t, i, i->starts_up ? CHECK_ROLE_STARTUP : CHECK_ROLE_LIVENESS, e);
+    (void)health_result(&i->vital, vital_check(i), e->number, e->ok, /* starting= */ false,
+                        t->now_us);
+    return i->starts_up ? take_startup(c, t, i, &result) : take_liveness(c, t, i, &result);
+}
+
+/* ---- asking ---- */
+
+static uint16_t port_of(const struct local *i, const struct check_spec *spec)
+{
+    const struct bound_port *p = launch_port(i, spec->port);
+
+    if (p)
+        return p->port;
+    return i->ports_n ? i->ports[0].port : 0;
+}
+
+static void ask(struct context *c, struct turn *t, struct local *i, struct health *h,
+                const struct check_spec *spec)
+{
+    uint64_t number = health_ask(h, spec, t->now_us);
+
+    if (!number)
+        return;
+    struct arena mem = {0};
+    struct values v = {.catalog = &c->catalog,
+                       .mesh = c->mesh,
+                       .mesh_at = launch_values(c, i).mesh_at,
+                       .service = i->spec->name,
+                       .addr = rebind_given(c, i),
+                       .ports = i->ports,
+                       .ports_n = i->ports_n,
+                       .instance = i->id,
+                       .slot = i->slot};
+    struct bytes *argv = arena_array(&mem, spec->argv_n, sizeof(*argv));
+
+    for (uint32_t k = 0; k < spec->argv_n; k++)
+        argv[k] = values_resolve(&v, spec->argv[k], &mem);
+    v.bus = &c->bus; /* for the path only: all users of a host can read a command line */
+    effects_add(t->out, &(struct effect){
+                            .kind = EFFECT_CHECK,
+                            .check = {.instance = i->id,
+                                      .number = number,
+                                      .kind = spec->kind,
+                                      .addr = rebind_here(c, i),
+                                      .port = port_of(i, spec),
+                                      .path = values_resolve(&v, spec->path, &mem),
+                                      .argv = argv,
+                                      .argv_n = spec->argv_n,
+                                      .env = i->run.env,
+                                      .env_n = i->run.env_n,
+                                      .user = i->spec->user,
+                                      .timeout_ms = health_timeout_ms(spec)},
+                        });
+    arena_deinit(&mem);
+}
+
+void checking_time(struct context *c, struct turn *t, struct local *i)
+{
+    if (i->paused)
+        return;
+    if (has_readiness(i))
+        ask(c, t, i, &i->health, &i->spec->check);
+    if (vital_check(i))
+        ask(c, t, i, &i->vital, vital_check(i));
+    if (i->flap.damped && !others_serve(c, i)) {
+        i->flap.damped = false;
+        local_say(i, "healthy: it is flapping, but no other instance is serving");
+        checking_review(c, t, i);
+    }
+    listening_time(c, t, i);
+    if (!has_readiness(i) && lasts(i, t->now_us))
+        local_write(c, t, i);
+}
+
+kith_time checking_deadline(const struct local *i)
+{
+    kith_time at_us = vital_check(i) ? health_deadline(&i->vital) : KITH_NEVER;
+
+    if (i->paused)
+        return KITH_NEVER;
+    if (has_readiness(i))
+        return kith_time_min(at_us, health_deadline(&i->health));
+    if (listening_is_awaited(&i->listening))
+        return kith_time_min(at_us, i->listening.next_us);
+    return !i->lasted && has_lived(i) ? kith_time_min(at_us, i->lasts_us) : at_us;
+}
+
+uint64_t checking_now(struct context *c, struct turn *t, struct local *i, bool *ret_shared)
+{
+    uint64_t before = i->health.number;
+
+    health_soon(&i->health, t->now_us);
+    ask(c, t, i, &i->health, &i->spec->check);
+    *ret_shared = i->health.number == before;
+    return i->health.number;
+}

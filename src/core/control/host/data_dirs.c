@@ -1,0 +1,404 @@
+#include "core/control/host/data_dirs.h"
+
+#include "core/control/common/context.h"
+#include "core/control/placement/hold.h"
+#include "core/state/journal.h"
+#include "core/wire/text.h"
+
+#include <string.h>
+
+#define LEVEL      2              /* of members_feature(), from which on there is a table data */
+#define TELL_AGAIN (1 * KITH_MIN) /* some members do not know it yet */
+
+struct key {
+    uint8_t b[32];
+};
+
+static struct key key_of(const struct context *c, const struct ulid *data)
+{
+    struct key key;
+
+    memcpy(key.b, c->self.b, 16);
+    memcpy(key.b + 16, data->b, 16);
+    return key;
+}
+
+bool data_dirs_read(const struct context *c, const struct turn *t, const struct ulid *data,
+                    struct data_row *ret, struct arena *mem)
+{
+    struct key key = key_of(c, data);
+    const struct row *row = state_get(t->state, TABLE_ID_DATA, bytes_of(key.b, sizeof(key.b)));
+    struct wire_error err;
+
+    return row && data_row_decode(ret, arena_bytes(mem, row->value), mem, &err) == 0;
+}
+
+bool data_dirs_are_elsewhere(const struct context *c, const struct turn *t, const struct ulid *data)
+{
+    const struct members *all = c->catalog.members;
+    struct key key = key_of(c, data);
+
+    for (const struct member *m = members_first(all); m; m = members_next(all, m)) {
+        memcpy(key.b, m->id.b, sizeof(m->id.b));
+        if (!m->forgotten && !ulid_equal(&m->id, &c->self) &&
+            state_get(t->state, TABLE_ID_DATA, bytes_of(key.b, sizeof(key.b))))
+            return true;
+    }
+    return false;
+}
+
+static void write_row(struct context *c, struct turn *t, const struct ulid *data,
+                      const struct data_row *row)
+{
+    struct key key = key_of(c, data);
+    struct buf value = {0};
+
+    data_row_encode(&value, row);
+    (void)context_put(c, t, TABLE_ID_DATA, bytes_of(key.b, sizeof(key.b)), buf_bytes(&value),
+                      /* major= */ 0);
+    buf_deinit(&value);
+}
+
+void data_dirs_want(const struct context *c, const struct local *i, struct effect_start *run)
+{
+    const struct placement *p = local_named(c, i);
+
+    run->data_counts = hold_counts(i->spec);
+    run->state = i->spec->data == DATA_KIND_STATE;
+    const struct volume *volume = hold_volume(&c->catalog, p);
+
+    if (volume) {
+        run->data_counts = run->state = run->began = true;
+        run->data = volume->id;
+    }
+    if (!p || !run->data_counts || volume)
+        return;
+    /* After a long cut an older placement can win, of an instance whose data began here. If others took their place
+     * meanwhile, a cache goes on with those, which are newer. */
+    run->began = ulid_equal(&p->row.data, &i->id) && ulid_equal(&p->row.data_node, &c->self);
+    if (!run->began || run->state)
+        run->data = p->row.data;
+    run->anew = p->row.again_ms && ulid_is_zero(&p->row.data_node) && !run->state &&
+                !ulid_is_zero(&run->data) && !ulid_equal(&run->data, &i->id);
+}
+
+static struct bytes slot_text(const struct slot *slot, struct arena *mem)
+{
+    struct buf text = {0};
+
+    slot_print(&text, slot);
+    struct bytes ret = arena_bytes(mem, buf_bytes(&text));
+
+    buf_deinit(&text);
+    return ret;
+}
+
+bool data_dirs_find(const struct context *c, const struct turn *t, struct bytes service,
+                    const struct slot *slot, struct ulid *ret)
+{
+    struct bytes self = ulid_bytes(&c->self);
+    struct arena mem = {0};
+    struct bytes name = slot_text(slot, &mem);
+    bool found = false;
+
+    for (const struct row *row = state_first(t->state, TABLE_ID_DATA, self); row && !found;
+         row = state_next(t->state, row, self)) {
+        struct data_row data;
+        struct wire_error err;
+
+        found = row->key.len == sizeof(struct key) &&
+                data_row_decode(&data, row->value, &mem, &err) == 0 && !data.aside &&
+                !data.arrives && bytes_equal(data.service, service) && bytes_equal(data.slot, name);
+        if (found)
+            memcpy(ret->b, row->key.data + self.len, sizeof(ret->b));
+    }
+    arena_deinit(&mem);
+    return found;
+}
+
+static void remove_folder(struct turn *t, const struct ulid *data, const struct data_row *row)
+{
+    effects_add(t->out, &(struct effect){.kind = EFFECT_MOVE_DATA,
+                                         .move_data = {.pass = DATA_PASS_REMOVE,
+                                                       .service = row->service,
+                                                       .slot = row->slot,
+                                                       .data = *data}});
+}
+
+void data_dirs_forget(struct context *c, struct turn *t, const struct ulid *data)
+{
+    struct key key = key_of(c, data);
+
+    (void)context_delete(c, t, TABLE_ID_DATA, bytes_of(key.b, sizeof(key.b)), /* major= */ 0);
+}
+
+/* ---- kept aside ---- */
+
+bool data_dirs_are_dropped(const struct turn *t, const struct ulid *data)
+{
+    struct buf key = {0};
+
+    buf_printf(&key, DATA_DIRS_DROP "%s", ulid_text(data).s);
+    bool is = state_get(t->state, TABLE_ID_CLUSTER, buf_bytes(&key)) != NULL;
+
+    buf_deinit(&key);
+    return is;
+}
+
+/* Of a cache nobody wants more than the last one, and folders would fill the disk. */
+static void drop_older(struct context *c, struct turn *t, const struct data_row *last)
+{
+    struct bytes self = ulid_bytes(&c->self);
+    struct ulid older[16];
+    uint32_t count = 0;
+
+    for (const struct row *row = state_first(t->state, TABLE_ID_DATA, self); row && count < 16;
+         row = state_next(t->state, row, self)) {
+        struct data_row other;
+        struct arena mem = {0};
+        struct wire_error err;
+
+        if (row->key.len == 32 && data_row_decode(&other, row->value, &mem, &err) == 0 &&
+            other.aside && other.ended_ms < last->ended_ms &&
+            bytes_equal(other.service, last->service) && bytes_equal(other.slot, last->slot))
+            memcpy(older[count++].b, row->key.data + 16, 16);
+        arena_deinit(&mem);
+    }
+    for (uint32_t k = 0; k < count; k++) {
+        remove_folder(t, &older[k], last);
+        data_dirs_forget(c, t, &older[k]);
+    }
+}
+
+void data_dirs_keep_aside(struct locals *locals, struct context *c, struct turn *t,
+                          const struct service_spec *spec, const struct slot *slot,
+                          const struct ulid *data)
+{
+    struct arena mem = {0};
+    struct data_row row = {0};
+
+    if (data_dirs_read(c, t, data, &row, &mem) && row.aside) {
+        arena_deinit(&mem);
+        return;
+    }
+    row = (struct data_row){.service = spec_data_dir(spec),
+                            .slot = slot_text(slot, &mem),
+                            .aside = true,
+                            .ended_ms = t->wall_us / KITH_MS};
+    journal_add(t->journal, t->wall_us / KITH_MS, "data-aside", row.service,
+                "slot " BYTES_FMT " continues without %s, which " BYTES_FMT " retains",
+                BYTES_ARG(row.slot), ulid_text(data).s,
+                BYTES_ARG(node_name(&c->catalog, &c->self)));
+    effect_log(t->out, LOG_INFO_,
+               BYTES_FMT "/" BYTES_FMT " continues without the data %s, which is retained",
+               BYTES_ARG(row.service), BYTES_ARG(row.slot), ulid_text(data).s);
+    if (members_feature(c->catalog.members) >= LEVEL) {
+        write_row(c, t, data, &row);
+        if (spec->data == DATA_KIND_CACHE)
+            drop_older(c, t, &row);
+        if (data_dirs_are_dropped(t, data)) /* before this host knew that it goes on without them */
+            data_dirs_drop(locals, c, t, data);
+    }
+    arena_deinit(&mem);
+}
+
+void data_dirs_started(struct locals *locals, struct context *c, struct turn *t, struct local *i,
+                       const struct event_started *e)
+{
+    if (!ulid_equal(&i->data, &e->data))
+        i->data_us = 0;
+    i->data = e->data;
+    if (!ulid_is_zero(&e->aside))
+        data_dirs_keep_aside(locals, c, t, i->spec, &i->slot, &e->aside);
+}
+
+/* ---- told ---- */
+
+/* The slot's placement has moved on to other data, while this host was away or cut off. */
+static bool is_outdated(const struct context *c, const struct local *i)
+{
+    const struct placement *p = local_placement(c, i);
+    struct holding is = hold_of(&c->catalog, p);
+
+    return i->phase == PHASE_IDLE && !local_named(c, i) && !ulid_is_zero(&is.node) &&
+           !ulid_equal(&is.node, &c->self) && !ulid_is_zero(&is.lineage) &&
+           !ulid_equal(&is.lineage, &i->data);
+}
+
+/* The slot has moved on with a copy of these, and is well there. */
+static bool is_copied(const struct context *c, const struct local *i)
+{
+    const struct placement *p = local_placement(c, i);
+    const struct instance *successor = p ? catalog_placed(&c->catalog, p) : NULL;
+    struct holding is = hold_of(&c->catalog, p);
+
+    return i->phase == PHASE_IDLE && !local_named(c, i) && successor &&
+           !ulid_equal(&is.node, &c->self) && ulid_equal(&is.lineage, &i->data) &&
+           instance_healthy(&c->catalog, successor);
+}
+
+static void drop_copy(struct context *c, struct turn *t, struct local *i)
+{
+    struct arena mem = {0};
+    struct data_row row = {.service = spec_data_dir(i->spec), .slot = slot_text(&i->slot, &mem)};
+    struct data_row held;
+
+    /* If the slot is moving back, its directory may have the latest data already (arrival.h). */
+    if (!data_dirs_read(c, t, &i->data, &held, &mem) || !held.arrives) {
+        remove_folder(t, &i->data, &row);
+        data_dirs_forget(c, t, &i->data);
+    }
+    i->data = (struct ulid){0};
+    i->data_us = KITH_NEVER;
+    arena_deinit(&mem);
+}
+
+void data_dirs_time(struct locals *locals, struct context *c, struct turn *t, struct local *i,
+                    kith_time *at_us)
+{
+    struct arena mem = {0};
+
+    if (ulid_is_zero(&i->data) || !i->spec)
+        return;
+    const struct volume *volume = volumes_get(&c->catalog.volumes, &i->data);
+
+    if (volume) { /* storage/directory_volumes.h has the row, and deletes what is left behind */
+        if (i->phase == PHASE_IDLE && !ulid_equal(&volume->home, &c->self))
+            i->data = (struct ulid){0};
+        return;
+    }
+    if (is_copied(c, i) && !data_dirs_are_used(locals, &i->service, &i->slot)) {
+        drop_copy(c, t, i);
+    } else if (is_outdated(c, i)) {
+        data_dirs_keep_aside(locals, c, t, i->spec, &i->slot, &i->data);
+        i->data = (struct ulid){0};
+        i->data_us = KITH_NEVER;
+    } else if (t->now_us >= i->data_us && members_feature(c->catalog.members) >= LEVEL) {
+        write_row(c, t, &i->data,
+                  &(struct data_row){.service = spec_data_dir(i->spec),
+                                     .slot = slot_text(&i->slot, &mem)});
+        i->data_us = KITH_NEVER;
+    } else if (t->now_us >= i->data_us) {
+        i->data_us = t->now_us + TELL_AGAIN;
+    }
+    *at_us = kith_time_min(*at_us, i->data_us);
+    arena_deinit(&mem);
+}
+
+void data_dirs_arrive(struct context *c, struct turn *t, struct bytes service,
+                      const struct slot *slot, const struct ulid *data, struct bytes note)
+{
+    struct arena mem = {0};
+    struct data_row row = {.service = service, .arrives = true};
+
+    row.slot = slot_text(slot, &mem);
+    row.note = wire_text_make(&mem, note, DATA_ROW_NOTE_MAX);
+    write_row(c, t, data, &row);
+    arena_deinit(&mem);
+}
+
+void data_dirs_arrived(struct context *c, struct turn *t, struct bytes service,
+                       const struct slot *slot, const struct ulid *data)
+{
+    struct arena mem = {0};
+
+    write_row(c, t, data, &(struct data_row){.service = service, .slot = slot_text(slot, &mem)});
+    arena_deinit(&mem);
+}
+
+void data_dirs_leave(struct context *c, struct turn *t, const struct ulid *data)
+{
+    struct arena mem = {0};
+    struct data_row row;
+
+    if (data_dirs_read(c, t, data, &row, &mem) && row.arrives) {
+        effects_add(t->out, &(struct effect){.kind = EFFECT_MOVE_DATA,
+                                             .move_data = {.pass = DATA_PASS_GIVE_UP,
+                                                           .service = row.service,
+                                                           .slot = row.slot,
+                                                           .data = *data}});
+        remove_folder(t, data, &row);
+        data_dirs_forget(c, t, data);
+    }
+    arena_deinit(&mem);
+}
+
+uint32_t data_dirs_arriving(const struct context *c, const struct turn *t, struct ulid **ret,
+                            struct arena *mem)
+{
+    struct bytes self = ulid_bytes(&c->self);
+    uint32_t count = 0, room = 0;
+
+    for (const struct row *row = state_first(t->state, TABLE_ID_DATA, self); row;
+         row = state_next(t->state, row, self))
+        room++;
+    *ret = arena_array(mem, room, sizeof(**ret));
+    for (const struct row *row = state_first(t->state, TABLE_ID_DATA, self); row;
+         row = state_next(t->state, row, self)) {
+        struct data_row data;
+        struct wire_error err;
+
+        if (row->key.len == 32 && data_row_decode(&data, row->value, mem, &err) == 0 &&
+            data.arrives)
+            memcpy((*ret)[count++].b, row->key.data + 16, 16);
+    }
+    return count;
+}
+
+/* ---- dropped ---- */
+
+static bool is_used(const struct locals *locals, const struct context *c, const struct ulid *data)
+{
+    struct local *i;
+
+    TREE_FOREACH_FROM(i, local_tree, locals_first(locals))
+    {
+        if (ulid_equal(&i->data, data) && (i->phase != PHASE_IDLE || local_named(c, i)))
+            return true;
+    }
+    return false;
+}
+
+void data_dirs_drop(struct locals *locals, struct context *c, struct turn *t,
+                    const struct ulid *data)
+{
+    struct arena mem = {0};
+    struct data_row row;
+
+    if (data_dirs_read(c, t, data, &row, &mem) && !is_used(locals, c, data) &&
+        !volumes_get(&c->catalog.volumes, data)) {
+        remove_folder(t, data, &row);
+        data_dirs_forget(c, t, data);
+        effect_log(t->out, LOG_INFO_, "the data %s of " BYTES_FMT "/" BYTES_FMT " is removed",
+                   ulid_text(data).s, BYTES_ARG(row.service), BYTES_ARG(row.slot));
+    }
+    arena_deinit(&mem);
+}
+
+void data_dirs_retire(struct locals *locals, struct context *c, struct turn *t,
+                      const struct local *i)
+{
+    if (!ulid_is_zero(&i->data) && data_dirs_are_dropped(t, &i->data))
+        data_dirs_drop(locals, c, t, &i->data);
+}
+
+bool data_dirs_are_used(const struct locals *locals, const struct ulid *service,
+                        const struct slot *slot)
+{
+    struct local *i;
+
+    TREE_FOREACH_FROM(i, local_tree, locals_first(locals))
+    {
+        if (i->phase != PHASE_IDLE && ulid_equal(&i->service, service) &&
+            slot_compare(&i->slot, slot) == 0)
+            return true;
+    }
+    return false;
+}
+
+bool data_dirs_are_shared(const struct local *other, const struct local *i)
+{
+    return ulid_equal(&other->service, &i->service) ||
+           (other->phase == PHASE_ENDING && other->spec && i->spec && hold_counts(i->spec) &&
+            bytes_equal(spec_data_dir(other->spec), spec_data_dir(i->spec)));
+}

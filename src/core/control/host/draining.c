@@ -1,0 +1,113 @@
+#include "core/control/host/draining.h"
+
+#include "core/control/catalog/stopping.h"
+#include "core/control/common/context.h"
+#include "core/control/host/attaching.h"
+#include "core/control/placement/hold.h"
+#include "core/control/services/values.h"
+
+#define NUMBER (UINT64_C(1) << 56) /* of its checks; checking.c has none so high */
+
+/* Beside those that serve there is one that others were started with: its slot moves, and it has not ended yet. */
+static bool has_former(const struct context *c, const struct service *s)
+{
+    struct instance *i;
+
+    INSTANCES_FOREACH (i, service_instances(s)) {
+        if (instance_runs(&c->catalog, i) && i->state == INSTANCE_STATE_RUNNING &&
+            !instance_serves(&c->catalog, i))
+            return true;
+    }
+    return false;
+}
+
+/* It was started with endpoints that are gone, so it serves badly, if at all. */
+static bool is_outdated(const struct context *c, const struct local *i)
+{
+    if (i->spec->on_change == ON_CHANGE_IGNORE ||
+        i->values_hash == values_hash(&c->catalog, i->spec))
+        return false;
+    for (uint32_t k = 0; k < i->spec->needs_n; k++) {
+        const struct service *need = catalog_find(&c->catalog, i->spec->needs[k]);
+
+        if (need && has_former(c, need))
+            return false;
+    }
+    return true;
+}
+
+/* Lookups of its service return another instance from now on. */
+static bool helps(const struct context *c, const struct local *i)
+{
+    const struct service *s = catalog_get(&c->catalog, &i->service);
+    struct instance *other;
+
+    if (!s || !service_active(&c->catalog, s) || c->halting || (!i->ports_n && !i->network.group) ||
+        i->state != INSTANCE_STATE_RUNNING || is_outdated(c, i))
+        return false;
+    INSTANCES_FOREACH (other, service_instances(s)) {
+        if (!ulid_equal(instance_id(other), &i->id) && instance_serves(&c->catalog, other))
+            return true;
+    }
+    return false;
+}
+
+static bool is_proxied(const struct local *i)
+{
+    return i->spec->mesh.kind == MESH_KIND_HTTP;
+}
+
+kith_time draining_begin(const struct context *c, const struct turn *t, struct local *i)
+{
+    struct stop_policy stop = stopping_policy(i->spec);
+
+    i->drain_us = 0;
+    if (!stop.after_ms || !helps(c, i))
+        return t->now_us;
+    kith_time tell_us = t->now_us + (i->yield.shown ? 0 : stop.after_ms * KITH_MS);
+
+    /* A successor may be waiting for a lease. The replicas of a database stay connected until one of them stops. */
+    if (i->ports_n && i->spec->partition == PARTITION_AVAILABLE &&
+        (is_proxied(i) || !hold_counts(i->spec)))
+        i->drain_us = tell_us + stop.grace_ms * KITH_MS;
+    return tell_us;
+}
+
+bool draining_waits(struct turn *t, struct local *i)
+{
+    struct open_requests requests = {.ports = i->ports,
+                                     .ports_n = i->ports_n,
+                                     .pid = attaching_has_namespace(i->spec) ? i->pid : 0,
+                                     .proxied = is_proxied(i)};
+
+    if (t->now_us >= i->drain_us)
+        return false;
+    requests.waited_ms =
+        stopping_policy(i->spec).grace_ms - (uint32_t)((i->drain_us - t->now_us) / KITH_MS);
+    effects_add(t->out, &(struct effect){.kind = EFFECT_CHECK,
+                                         .check = {.instance = i->id,
+                                                   .number = NUMBER,
+                                                   .timeout_ms = DRAINING_POLL / KITH_MS,
+                                                   .requests = requests}});
+    i->tell_us = kith_time_min(t->now_us + DRAINING_POLL, i->drain_us);
+    return true;
+}
+
+bool draining_counted(struct context *c, struct turn *t, struct local *i,
+                      const struct event_checked *e)
+{
+    static const char waits[] = "waits for its requests before it stops";
+
+    if (e->number != NUMBER)
+        return false;
+    if (i->phase != PHASE_ENDING || !i->tell_us)
+        return true;
+    if (e->ok) {
+        i->drain_us = 0;
+        i->tell_us = t->now_us;
+    } else if (!bytes_starts(buf_bytes(&i->reason), bytes_str(waits))) {
+        local_say(i, "%s: " BYTES_FMT, waits, BYTES_ARG(e->text));
+        local_write(c, t, i);
+    }
+    return true;
+}

@@ -1,0 +1,114 @@
+#include "core/control/host/fencing.h"
+
+#include "core/control/catalog/copy_rows.h"
+#include "core/control/host/lease.h"
+
+#include <string.h>
+
+static const struct volume *pooled(const struct context *c, const struct mount_spec *m)
+{
+    const struct volume *v = volumes_find(&c->catalog.volumes, m->volume);
+
+    return v && volume_is_pooled(v) ? v : NULL;
+}
+
+bool fencing_applies(const struct context *c, const struct local *i)
+{
+    VOLUME_USES_FOREACH (m, &c->catalog.volumes, c->catalog.volumes.pooled ? i->spec : NULL) {
+        if (pooled(c, m))
+            return true;
+    }
+    return false;
+}
+
+bool fencing_is_open(const struct context *c, const struct volume *v)
+{
+    const struct ulid *generation = &v->pool.generation;
+
+    if (!volume_is_pooled(v))
+        return true;
+    for (size_t at = 0; at < c->pool.open.len; at += sizeof(generation->b)) {
+        if (memcmp(c->pool.open.data + at, generation->b, sizeof(generation->b)) == 0)
+            return true;
+    }
+    return false;
+}
+
+static bool is_fenced(const struct volume *v)
+{
+    return volume_is_pooled(v) && v->pool.fencing != VOLUME_FENCING_OFF;
+}
+
+/* 0: this host has no lease that is valid for it. */
+static kith_time limit_of(const struct context *c, const struct volume *v)
+{
+    if (!ulid_equal(&v->home, &c->self))
+        return 0;
+    if (!is_fenced(v))
+        return LEASE_UNLIMITED;
+    return c->pool.fence <= v->pool.term ? c->pool.until_us : 0;
+}
+
+const char *fencing_awaits(const struct context *c, const struct turn *t, const struct volume *v)
+{
+    if (!fencing_is_open(c, v))
+        return ", whose pool is being opened; if that fails, `kith volumes` shows why";
+    if (is_fenced(v) && limit_of(c, v) - t->boot_us < LEASE_TERM - LEASE_FRESH)
+        return ", which needs a lease from a majority of the voters";
+    return NULL;
+}
+
+bool fencing_forbids(const struct context *c, const struct turn *t, const struct volume *v)
+{
+    if (!is_fenced(v))
+        return false;
+    /* kith-run enforces the lease of the daemon before this one, until this one has its own. */
+    if (!c->pool.until_us && t->now_us < c->started_us + LEASE_TERM)
+        return false;
+    return t->boot_us >= limit_of(c, v) - LEASE_LAST;
+}
+
+/* 0: it is not known. */
+static kith_time until_of(const struct context *c, const struct local *i)
+{
+    kith_time until_us = lease_is_needed(i) ? i->lease.until_us : LEASE_UNLIMITED;
+
+    VOLUME_USES_FOREACH (m, &c->catalog.volumes, i->spec) {
+        const struct volume *v = pooled(c, m);
+
+        if (v)
+            until_us = kith_time_min(until_us, limit_of(c, v));
+    }
+    return until_us;
+}
+
+void fencing_begin(const struct context *c, struct local *i)
+{
+    bool applies = fencing_applies(c, i);
+
+    i->run.lease_us = lease_is_needed(i) ? i->lease.until_us : 0;
+    i->run.lease_grace_ms = applies ? FENCING_GRACE / KITH_MS : 0;
+    if (applies) /* if it was lost while the ports were tried, it is a time in the past */
+        i->run.lease_us = until_of(c, i) ? until_of(c, i) : 1;
+    i->lease.told_us = i->run.lease_us;
+    i->lease.told_running = false;
+}
+
+void fencing_settle(const struct context *c, struct turn *t, struct local *i, kith_time *at_us)
+{
+    if (i->phase == PHASE_IDLE || i->phase == PHASE_CLAIMING || !fencing_applies(c, i))
+        return;
+    kith_time until_us = until_of(c, i);
+    bool running = i->phase != PHASE_STARTING;
+
+    if (!c->pool.until_us && t->now_us < c->started_us + LEASE_TERM)
+        *at_us = kith_time_min(*at_us, c->started_us + LEASE_TERM);
+    if (until_us != LEASE_UNLIMITED && t->boot_us < until_us - LEASE_LAST)
+        *at_us = kith_time_min(*at_us, t->now_us + until_us - LEASE_LAST - t->boot_us);
+    if (!until_us || (until_us == i->lease.told_us && running == i->lease.told_running))
+        return;
+    i->lease.told_us = until_us;
+    i->lease.told_running = running;
+    effects_add(t->out, &(struct effect){.kind = EFFECT_LEASE,
+                                         .lease = {.instance = i->id, .until_us = until_us}});
+}

@@ -1,0 +1,312 @@
+#include "core/control/host/handing.h"
+
+#include "core/control/host/data_dirs.h"
+#include "core/control/host/lifecycle.h"
+#include "core/control/placement/hold.h"
+#include "core/control/placement/place.h"
+
+/* To another host, as its placement says. */
+static bool is_to_move(const struct context *c, const struct placement *p)
+{
+    return !ulid_is_zero(&p->row.to) && !ulid_equal(&p->row.to, &c->self);
+}
+
+bool handing_leaves(const struct context *c, const struct local *i)
+{
+    const struct placement *p = local_named(c, i);
+
+    if (!p)
+        return i->given_up;
+    return (is_to_move(c, p) || drains_has(&c->drains, &c->self)) && i->spec &&
+           !hold_ties(i->spec) && i->slot.len != SLOT_NODE_LEN;
+}
+
+static void send_to(struct context *c, struct turn *t, const struct local *i, const struct ulid *to,
+                    bool returns, const char *why)
+{
+    struct bytes reason = bytes_str(why);
+    struct placement_row row = {.node = c->self,
+                                .instance = i->id,
+                                .to = *to,
+                                .returned = returns,
+                                .reasons = &reason,
+                                .reasons_n = 1};
+
+    (void)place_write(c, t, catalog_get(&c->catalog, &i->service), &i->slot, &row);
+}
+
+bool handing_is_hopeless(const struct local *i)
+{
+    return i->impossible || i->state == INSTANCE_STATE_FAILED ||
+           (!i->lasted && i->ends >= HANDING_ENDS) ||
+           (i->state == INSTANCE_STATE_REFUSED && i->run_retried);
+}
+
+/* It has moved here, and has not been healthy here yet. */
+static void settle_in(struct context *c, struct turn *t, const struct local *i,
+                      const struct placement *p)
+{
+    if (i->lasted)
+        send_to(c, t, i, &c->self, /* returns= */ false, "it moved here with its data");
+    else if (handing_is_hopeless(i) && node_lives(&c->catalog, &p->row.came_from))
+        send_to(c, t, i, &p->row.came_from, /* returns= */ true,
+                "it cannot run on this host: it moves back with its data");
+}
+
+static void follow_volume(struct context *c, struct turn *t, const struct local *i,
+                          const struct placement *p, const struct volume *v)
+{
+    struct holding data = hold_of(&c->catalog, p);
+
+    if (ulid_equal(&data.node, &c->self) &&
+        !ulid_equal(volume_destination(v), is_to_move(c, p) ? &p->row.to : &c->self))
+        send_to(c, t, i, volume_destination(v), /* returns= */ false, "it follows its volumes");
+}
+
+void handing_offer(struct place *place, struct context *c, struct turn *t, struct local *i,
+                   kith_time *at_us)
+{
+    const struct placement *p =
+        hold_counts(i->spec) && i->slot.len != SLOT_NODE_LEN ? local_named(c, i) : NULL;
+    const struct volume *anchor = p ? volumes_anchor(&c->catalog, i->spec) : NULL;
+    struct ulid to;
+
+    if (hold_volume(&c->catalog, p)) {
+        if (is_to_move(c, p))
+            send_to(c, t, i, &c->self, /* returns= */ false, "its data directory is a volume");
+        return;
+    }
+    if (anchor) {
+        follow_volume(c, t, i, p, anchor);
+        return;
+    }
+    if (p && !ulid_is_zero(&p->row.came_from)) {
+        settle_in(c, t, i, p);
+        return;
+    }
+    if (!p || !drains_has(&c->drains, &c->self) || p->row.returned || hold_host_path(i->spec) ||
+        !instance_state_runs(i->state) || (is_to_move(c, p) && node_lives(&c->catalog, &p->row.to)))
+        return;
+    if (t->now_us < i->offered_us + HANDING_OFFER) {
+        *at_us = kith_time_min(*at_us, i->offered_us + HANDING_OFFER);
+        return;
+    }
+    i->offered_us = t->now_us;
+    *at_us = kith_time_min(*at_us, i->offered_us + HANDING_OFFER);
+    if (place_target(place, c, t, catalog_get(&c->catalog, &i->service), &i->slot,
+                     /* wanted= */ NULL, &to))
+        send_to(c, t, i, &to, /* returns= */ false, "its host is drained: it moves with its data");
+}
+
+/* ---- jobs ---- */
+
+bool handing_send_job(struct context *c, struct turn *t, const struct service *s,
+                      const struct ulid *to, const struct ulid *cause)
+{
+    const struct placement *p = service_placements(s);
+    struct slot slot = p->slot;
+    struct bytes reason = bytes_str("its data moves between two runs");
+    struct placement_row row = {.node = p->row.node,
+                                .instance = p->row.instance,
+                                .run_ms = p->row.run_ms,
+                                .to = *to,
+                                .cause = *cause,
+                                .reasons = &reason,
+                                .reasons_n = 1};
+
+    return place_write(c, t, s, &slot, &row);
+}
+
+static void offer_job(struct place *place, struct context *c, struct turn *t, struct service *s)
+{
+    const struct service_spec *spec = service_spec(&c->catalog, s);
+    const struct placement *p = service_placements(s);
+    struct holding data = hold_of(&c->catalog, p);
+    struct ulid to = {0};
+
+    if (!hold_counts(spec) || !ulid_equal(&data.node, &c->self) || hold_volume(&c->catalog, p))
+        return;
+    const struct volume *anchor = volumes_anchor(&c->catalog, spec);
+
+    if (anchor)
+        to = anchor->home;
+    else if (!drains_has(&c->drains, &c->self) || spec->data != DATA_KIND_STATE ||
+             hold_host_path(spec) || node_lives(&c->catalog, &p->row.to) ||
+             !place_target(place, c, t, s, &p->slot, /* wanted= */ NULL, &to))
+        return;
+    if (!ulid_equal(&to, ulid_is_zero(&p->row.to) ? &c->self : &p->row.to))
+        (void)handing_send_job(c, t, s, &to, &(struct ulid){0});
+}
+
+void handing_offer_jobs(struct place *place, struct context *c, struct turn *t)
+{
+    struct service *s;
+
+    if ((!drains_has(&c->drains, &c->self) && !c->catalog.volumes.count) ||
+        members_feature(c->catalog.members) < FEATURE_STORAGE)
+        return;
+    SERVICES_FOREACH(s, &c->catalog)
+    {
+        if (s->job && service_placements(s))
+            offer_job(place, c, t, s);
+    }
+}
+
+static bool has_process(const struct locals *locals, const struct ulid *service)
+{
+    struct local *i;
+
+    TREE_FOREACH_FROM(i, local_tree, locals_first(locals))
+    {
+        if (ulid_equal(&i->service, service) &&
+            (i->phase != PHASE_IDLE || i->state == INSTANCE_STATE_PENDING))
+            return true;
+    }
+    return false;
+}
+
+/* Nothing holds a run back. A run between the last pass and the handover changes run_ms, and the move starts over. */
+static struct slot_handed hand_job(const struct locals *locals, struct context *c, struct turn *t,
+                                   const struct ulid *to, const struct slot_hand *request)
+{
+    const struct service *s = catalog_get(&c->catalog, &request->job);
+    const struct placement *p = s && s->job ? service_placements(s) : NULL;
+    struct holding data = hold_of(&c->catalog, p);
+    struct slot_handed answer = {
+        .instance = request->instance, .step = request->step, .given = ulid_equal(&data.node, to)};
+
+    if (!p || !ulid_equal(&data.node, &c->self) || !ulid_equal(&p->row.to, to) ||
+        !ulid_is_zero(&p->row.node) || has_process(locals, &s->id) || hold_volume(&c->catalog, p))
+        return answer;
+    struct bytes reason = bytes_str("its data has moved");
+    struct placement_row row = {.data = request->data,
+                                .data_node = *to,
+                                .run_ms = p->row.run_ms,
+                                .reasons = &reason,
+                                .reasons_n = 1};
+    struct slot slot = p->slot;
+
+    answer.ended = true;
+    answer.started_ms = p->row.run_ms;
+    answer.given = request->step == HAND_STEP_GIVE && request->started_ms == row.run_ms &&
+                   place_hand_over(c, t, s, &slot, &row);
+    return answer;
+}
+
+bool handing_holds(const struct context *c, const struct local *i, kith_time now_us,
+                   kith_time *ret_until_us)
+{
+    if (now_us >= i->handed_until_us)
+        return false;
+    const struct placement *p = local_named(c, i);
+
+    if (p && (!is_to_move(c, p) || !node_lives(&c->catalog, &p->row.to)))
+        return false; /* give() refuses a slot that has run since */
+    *ret_until_us = i->handed_until_us;
+    return true;
+}
+
+/* ---- the other host ---- */
+
+static void end(struct context *c, struct turn *t, struct local *i, const struct ulid *to)
+{
+    struct arena mem = {0};
+
+    i->handed_until_us = t->now_us + HANDING_HOLD;
+    if (i->phase == PHASE_UP)
+        lifecycle_stop(c, t, i, /* again= */ false,
+                       arena_printf(&mem, "moves to " BYTES_FMT " with its data",
+                                    BYTES_ARG(node_name(&c->catalog, to))));
+    arena_deinit(&mem);
+}
+
+/* No process uses the data, and none starts. */
+static bool rests(const struct locals *locals, const struct turn *t, const struct local *i)
+{
+    return t->now_us < i->handed_until_us && !data_dirs_are_used(locals, &i->service, &i->slot);
+}
+
+/* Another instance of the slot may have run on the same data since this one did. */
+static int64_t last_start_ms(const struct locals *locals, const struct local *i)
+{
+    int64_t last_ms = 0;
+    struct local *other;
+
+    TREE_FOREACH_FROM(other, local_tree, locals_first(locals))
+    {
+        if (ulid_equal(&other->service, &i->service) && slot_compare(&other->slot, &i->slot) == 0 &&
+            other->started_ms > last_ms)
+            last_ms = other->started_ms;
+    }
+    return last_ms;
+}
+
+/* Nothing was written since the data were brought. */
+static bool give(const struct locals *locals, struct context *c, struct turn *t,
+                 const struct local *i, const struct ulid *to, const struct slot_hand *request)
+{
+    bool returns = local_named(c, i)->row.returned;
+    struct bytes reason = bytes_str(returns ? "it moved back: it could not run on the other host"
+                                            : "it moved here with its data");
+    struct placement_row row = {
+        .came_from =
+            i->lasted && !returns && !spec_has_volumes(i->spec) ? c->self : (struct ulid){{0}},
+        .returned = returns,
+        .node = *to,
+        .instance = request->successor,
+        .data = request->data,
+        .data_node = *to,
+        .reasons = &reason,
+        .reasons_n = 1,
+    };
+
+    return rests(locals, t, i) && last_start_ms(locals, i) == request->started_ms &&
+           place_hand_over(c, t, catalog_get(&c->catalog, &i->service), &i->slot, &row);
+}
+
+static struct slot_handed hand_instance(const struct locals *locals, struct context *c,
+                                        struct turn *t, struct local *i, const struct ulid *to,
+                                        const struct slot_hand *request)
+{
+    const struct placement *p = local_named(c, i);
+
+    if (p && ulid_equal(&p->row.to, to) && !c->leaving && !hold_volume(&c->catalog, p)) {
+        if (request->step == HAND_STEP_END)
+            end(c, t, i, to);
+        else if (request->step == HAND_STEP_GO_ON)
+            i->handed_until_us = 0;
+        else
+            (void)give(locals, c, t, i, to, request);
+    }
+    p = local_placement(c, i);
+    return (struct slot_handed){.instance = i->id,
+                                .step = request->step,
+                                .given = p && (ulid_equal(&p->row.instance, &request->successor) ||
+                                               ulid_equal(&p->row.data_node, to)),
+                                .ended = rests(locals, t, i),
+                                .started_ms = last_start_ms(locals, i)};
+}
+
+void handing_asked(struct locals *locals, struct context *c, struct turn *t,
+                   const struct incoming *in)
+{
+    struct slot_hand request;
+    struct arena mem = {0};
+    struct buf out = {0};
+    struct wire_error err;
+    bool readable = slot_hand_decode(&request, in->payload, &mem, &err) == 0;
+    struct local *i =
+        readable && ulid_is_zero(&request.job) ? local_find(locals, &request.instance) : NULL;
+
+    if (i || (readable && !ulid_is_zero(&request.job))) {
+        struct slot_handed answer = i ? hand_instance(locals, c, t, i, &in->who.id, &request)
+                                      : hand_job(locals, c, t, &in->who.id, &request);
+
+        slot_handed_encode(&out, &answer);
+        post_reply(t->post, t->out, in->route, WIRE_SLOT_HANDED, buf_bytes(&out),
+                   in->envelope->correlation);
+        c->dirty = true;
+    }
+    buf_deinit(&out);
+    arena_deinit(&mem);
+}

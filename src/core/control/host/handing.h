@@ -1,0 +1,45 @@
+#ifndef KITH_CONTROL_HANDING_H
+#define KITH_CONTROL_HANDING_H
+/*
+ * Slots that move from this host to another, because of their placement or a drain.
+ *
+ * Without persistent data, the instance is given up: the coordinator places another one, and this one stops once that
+ * is healthy. With persistent data, the other host copies it first (arrival.h), then asks this host to stop the
+ * instance for the last pass and to hand over the slot. Only this host can hand it over. Until then it may restart its
+ * instance, if it receives nothing for HANDING_HOLD.
+ *
+ * A slot that was healthy before its move and cannot run on the new host moves back, once. A slot that mounts named
+ * volumes follows them. The data of a job moves between two runs.
+ */
+#include "core/control/host/local.h"
+
+struct context;
+struct place;
+
+#define HANDING_ENDS                                                                               \
+    3u /* exits without ever being healthy, after which a host counts as unable to run it */
+#define HANDING_HOLD (8 * KITH_SEC) /* four times ARRIVAL_HOLD */
+#define HANDING_OFFER                                                                              \
+    (5 * KITH_SEC) /* a host for what is to leave a drained one is looked for so often */
+
+/* It goes without data. */
+bool handing_leaves(const struct context *c, const struct local *i);
+/* Its host is drained, and it has data: says where it is to move to. */
+void handing_offer(struct place *place, struct context *c, struct turn *t, struct local *i,
+                   kith_time *at_us);
+/* The same for the data of jobs. */
+void handing_offer_jobs(struct place *place, struct context *c, struct turn *t);
+/* Has the data of a job, which has a placement, move to a host. False: the row could not be written. */
+bool handing_send_job(struct context *c, struct turn *t, const struct service *s,
+                      const struct ulid *to, const struct ulid *cause);
+/* It has not come up on this host, and is not going to. */
+bool handing_is_hopeless(const struct local *i);
+/* It is not to start now; *ret_until_us: until then at least, or until the move is off or its target dead. */
+bool handing_holds(const struct context *c, const struct local *i, kith_time now_us,
+                   kith_time *ret_until_us);
+
+/* Message slot_hand. */
+void handing_asked(struct locals *locals, struct context *c, struct turn *t,
+                   const struct incoming *in);
+
+#endif

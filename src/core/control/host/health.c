@@ -1,0 +1,97 @@
+#include "core/control/host/health.h"
+
+#include "lib/base/rng.h"
+
+void health_begin(struct health *h, kith_time now_us)
+{
+    *h = (struct health){
+        .number = h->number, .salt = h->salt, .began = true, .began_us = now_us, .next_us = now_us};
+}
+
+void health_end(struct health *h)
+{
+    *h = (struct health){.number = h->number, .salt = h->salt};
+}
+
+void health_soon(struct health *h, kith_time now_us)
+{
+    if (h->began && !h->asked)
+        h->next_us = kith_time_min(h->next_us, now_us);
+}
+
+uint32_t health_timeout_ms(const struct check_spec *check)
+{
+    return check->timeout_ms ? check->timeout_ms : (uint32_t)(HEALTH_TIMEOUT / KITH_MS);
+}
+
+void health_renew(struct health *h, kith_time now_us)
+{
+    h->passes = h->fails = 0;
+    health_soon(h, now_us);
+}
+
+uint64_t health_ask(struct health *h, const struct check_spec *check, kith_time now_us)
+{
+    if (!h->began || now_us < h->next_us)
+        return 0;
+    h->asked = true;
+    h->next_us = now_us + health_timeout_ms(check) * KITH_MS + HEALTH_LOST;
+    return ++h->number;
+}
+
+kith_time health_deadline(const struct health *h)
+{
+    return h->began ? h->next_us : KITH_NEVER;
+}
+
+static uint32_t threshold(uint32_t n)
+{
+    return n ? n : 1;
+}
+
+static kith_time interval_us(const struct check_spec *check)
+{
+    return check->every_ms ? check->every_ms * KITH_MS : HEALTH_EVERY;
+}
+
+bool health_is_overdue(const struct health *h, const struct check_spec *check, kith_time now_us)
+{
+    return (check->start_period_ms || check->start_every_ms) &&
+           h->fails >= threshold(check->fail) &&
+           now_us >= h->began_us + check->start_period_ms * KITH_MS +
+                         threshold(check->fail) * interval_us(check);
+}
+
+static kith_time jitter(const struct health *h, kith_time every_us)
+{
+    struct rng rng;
+
+    if (!h->salt)
+        return 0;
+    rng_seed(&rng, h->salt + h->number);
+    return rng_between(&rng, -every_us / 10, every_us / 10);
+}
+
+bool health_result(struct health *h, const struct check_spec *check, uint64_t number, bool ok,
+                   bool starting, kith_time now_us)
+{
+    kith_time every_us = interval_us(check);
+    bool was = h->healthy;
+
+    if (!h->began || !h->asked || number != h->number)
+        return false;
+    h->asked = false;
+    h->passes = ok ? h->passes + 1 : 0;
+    h->fails = ok ? 0 : h->fails + 1;
+    if (h->passes >= threshold(check->pass))
+        h->healthy = true;
+    else if (h->fails >= threshold(check->fail))
+        h->healthy = false;
+    if (starting && !h->healthy)
+        every_us = kith_time_min(every_us, check->start_every_ms ? check->start_every_ms * KITH_MS
+                                                                 : HEALTH_QUICK);
+    else
+        every_us += jitter(h, every_us);
+    h->next_us = now_us + every_us;
+    return h->healthy != was;
+}

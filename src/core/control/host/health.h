@@ -1,0 +1,49 @@
+#ifndef KITH_CONTROL_HEALTH_H
+#define KITH_CONTROL_HEALTH_H
+/*
+ * When to check an instance, and what the results mean: healthy after `pass` consecutive successes, unhealthy after
+ * `fail` consecutive failures. Checks run more often until it is first healthy, so that others do not wait for it
+ * longer than necessary. Pure; checking.h runs the checks.
+ *
+ * Each interval is up to 10 % shorter or longer than `every`, so that instances that started together are not always
+ * checked together. The jitter is derived from `salt` and the check's number, and does not use the host's random
+ * generator.
+ *
+ * One check runs at a time. Its result carries its number; a result with any other number is stale.
+ */
+#include "core/wire/gen/service.h"
+#include "lib/base/time.h"
+
+#define HEALTH_QUICK   (100 * KITH_MS) /* between checks while starting, if `every` is not shorter */
+#define HEALTH_EVERY   (1 * KITH_SEC)  /* where a specification says nothing */
+#define HEALTH_TIMEOUT (1 * KITH_SEC)
+#define HEALTH_LOST    (5 * KITH_SEC) /* beyond the time-out: the answer will not come any more */
+
+struct health {      /* zeroed: no process */
+    uint64_t number; /* of the last check asked for */
+    uint64_t salt;   /* its owner's, and kept; 0: no jitter */
+    bool asked;      /* and it is not answered */
+    bool healthy;    /* by the checks so far */
+    bool began;
+    kith_time began_us;
+    uint32_t passes, fails; /* in a row */
+    kith_time next_us; /* the next check, or the moment at which the asked one counts as lost */
+};
+
+void health_begin(struct health *h, kith_time now_us); /* a process runs: the first check is due */
+void health_end(struct health *h);
+/* It goes by another check from now on: that has to pass or fail by itself. */
+void health_renew(struct health *h, kith_time now_us);
+/* The next check is due now, unless one is under way. */
+void health_soon(struct health *h, kith_time now_us);
+/* Due: count it as asked and return its number; 0: not due. */
+uint64_t health_ask(struct health *h, const struct check_spec *check, kith_time now_us);
+kith_time health_deadline(const struct health *h); /* KITH_NEVER: no process */
+uint32_t health_timeout_ms(const struct check_spec *check);
+/* Whether a check with a start period has failed for so long since the start that the instance is unhealthy. */
+bool health_is_overdue(const struct health *h, const struct check_spec *check, kith_time now_us);
+/* A result. True: `h->healthy` has changed. */
+bool health_result(struct health *h, const struct check_spec *check, uint64_t number, bool ok,
+                   bool starting, kith_time now_us);
+
+#endif

@@ -1,0 +1,190 @@
+#include "core/control/host/host_needs.h"
+
+#include "core/control/catalog/service_status.h"
+#include "core/control/host/checking.h"
+#include "core/control/host/host.h"
+#include "core/control/host/host_order.h"
+#include "core/control/host/lifecycle.h"
+#include "core/control/host/local.h"
+#include "core/control/services/edges.h"
+#include "core/control/stacks/start_order.h"
+
+static void say_waits(struct local *i, const char *before)
+{
+    struct buf names = {0};
+
+    for (uint32_t k = 0; k < i->waits_n; k++)
+        buf_printf(&names, "%s" BYTES_FMT, k ? ", " : "", BYTES_ARG(i->waits[k]));
+    local_say(i, "%s %s", before, buf_cstr(&names));
+    buf_deinit(&names);
+}
+
+/* The dependency (depends_on) that this start has to wait for; NULL: none. */
+static const struct start_dependency *awaited(const struct context *c, const struct turn *t,
+                                              const struct local *i, kith_time *at_us)
+{
+    const struct service *s = catalog_get(&c->catalog, &i->service);
+    kith_time cold_until_us = c->started_us + START_ORDER_COLD;
+
+    if (!i->spec->depends_on_n || !s ||
+        (ulid_equal(&i->ordered_spec, &i->spec_id) && i->ordered_stamp == s->row.restart_stamp))
+        return NULL;
+    if (!ulid_equal(&i->spec_id, &i->found_spec))
+        return start_order_has_begun(s, &i->spec_id, &i->id)
+                   ? NULL
+                   : start_order_unmet(&c->catalog, i->spec);
+    if (t->now_us >= cold_until_us)
+        return NULL;
+    *at_us = kith_time_min(*at_us, cold_until_us);
+    return start_order_unmet(&c->catalog, i->spec);
+}
+
+static bool dependencies_are_there(struct context *c, struct turn *t, struct local *i,
+                                   kith_time *at_us)
+{
+    const struct start_dependency *d = awaited(c, t, i, at_us);
+    const struct service *s = catalog_get(&c->catalog, &i->service);
+
+    if (d) {
+        local_set_waits(i, &d->service, 1);
+        local_say(i, "waits for " BYTES_FMT " %s", BYTES_ARG(d->service),
+                  start_order_goal(d->condition));
+        local_write(c, t, i);
+    } else if (s) {
+        i->ordered_spec = i->spec_id;
+        i->ordered_stamp = s->row.restart_stamp;
+    }
+    return !d;
+}
+
+bool host_needs_are_there(struct context *c, struct turn *t, struct local *i, kith_time *at_us)
+{
+    arena_reset(&i->waits_mem);
+    i->waits_n = host_order_waits(c, i->spec, t->now_us, &i->waits_mem, &i->waits, at_us);
+    if (i->waits_n) {
+        say_waits(i, "waits for");
+        local_write(c, t, i);
+    }
+    return i->waits_n == 0 && dependencies_are_there(c, t, i, at_us);
+}
+
+enum standing { STANDING_THERE, STANDING_UNSURE, STANDING_LOST };
+
+/* Not one whose slot has been given to another host: that is gone, however soon the next one serves. */
+static bool any_says_it_runs(const struct catalog *c, const struct service *s)
+{
+    const struct instance *i;
+
+    INSTANCES_FOREACH (i, service_instances(s)) {
+        if (i->state == INSTANCE_STATE_RUNNING && instance_placed(c, i))
+            return true;
+    }
+    return false;
+}
+
+static enum standing standing_of(const struct context *c, const struct edge_view *e,
+                                 kith_time now_us, kith_time *at_us)
+{
+    kith_time sure_us = c->started_us + HOST_HOLD; /* until then others may not have been heard */
+
+    if (e->held || (e->to && (!service_can_be_lost(&c->catalog, e->to) ||
+                              service_ready(&c->catalog, e->to, now_us, at_us))))
+        return STANDING_THERE;
+    if (e->to && service_serving(&c->catalog, e->to))
+        return STANDING_UNSURE;
+    if (e->to && any_says_it_runs(&c->catalog, e->to) &&
+        e->to->healthy_changed_us + SERVICE_SETTLE > sure_us)
+        sure_us = e->to->healthy_changed_us + SERVICE_SETTLE;
+    if (now_us >= sure_us)
+        return STANDING_LOST;
+    *at_us = kith_time_min(*at_us, sure_us);
+    return STANDING_UNSURE;
+}
+
+static bool waited_for(const struct local *i, struct bytes name)
+{
+    for (uint32_t k = 0; k < i->waits_n; k++) {
+        if (bytes_equal(i->waits[k], name))
+            return true;
+    }
+    return false;
+}
+
+/* It would start again at once. */
+static bool could_start(const struct context *c, const struct local *i, kith_time now_us,
+                        kith_time *at_us)
+{
+    struct arena mem = {0};
+    const struct bytes *names;
+    uint32_t count = host_order_waits(c, i->spec, now_us, &mem, &names, at_us);
+
+    arena_deinit(&mem);
+    return count == 0;
+}
+
+struct lacks {
+    struct bytes names[SERVICE_SPEC_NEEDS_MAX_ITEMS];
+    uint32_t count;
+    bool news;              /* one of them it did not wait for until now */
+    struct bytes stops_for; /* empty: none */
+    struct bytes restarts_for;
+};
+
+static void look_at_need(const struct context *c, const struct turn *t, const struct local *i,
+                         const struct edge_view *e, struct lacks *ret, kith_time *at_us)
+{
+    enum standing is = standing_of(c, e, t->now_us, at_us);
+    bool waited = waited_for(i, e->name);
+    bool restarts = waited && e->on_loss == ON_LOSS_RESTART;
+
+    if (!restarts && is != STANDING_LOST && !(waited && is == STANDING_UNSURE))
+        return;
+    ret->names[ret->count++] = e->name;
+    ret->news = ret->news || !waited;
+    if (e->on_loss == ON_LOSS_STOP)
+        ret->stops_for = e->name;
+    if (restarts && is == STANDING_THERE && could_start(c, i, t->now_us, at_us))
+        ret->restarts_for = e->name;
+}
+
+static void end_for(struct context *c, struct turn *t, struct local *i, const struct lacks *m)
+{
+    struct buf why = {0};
+
+    if (m->stops_for.len)
+        buf_printf(&why, "stops until " BYTES_FMT " is back", BYTES_ARG(m->stops_for));
+    else
+        buf_printf(&why, "restarts because " BYTES_FMT " is back", BYTES_ARG(m->restarts_for));
+    lifecycle_stop(c, t, i, /* again= */ true, buf_cstr(&why));
+    buf_deinit(&why);
+}
+
+bool host_needs_follow(struct context *c, struct turn *t, struct local *i, kith_time *at_us)
+{
+    if (!i->spec->on_loss_n && !i->waits_n)
+        return true;
+    const struct service *s = catalog_get(&c->catalog, &i->service);
+    struct lacks m = {0};
+
+    for (uint32_t k = 0; k < i->spec->needs_n; k++) {
+        struct edge_view e = edges_at(&c->catalog, s, i->spec, k);
+
+        if (e.on_loss != ON_LOSS_IGNORE)
+            look_at_need(c, t, i, &e, &m, at_us);
+    }
+    bool changed = m.news || m.count != i->waits_n;
+
+    if (changed)
+        local_set_waits(i, m.names, m.count);
+    if (m.stops_for.len || m.restarts_for.len) {
+        end_for(c, t, i, &m);
+        return false;
+    }
+    if (changed && m.count)
+        say_waits(i, "waits for the return of");
+    else if (changed)
+        local_say(i, "its dependencies are back");
+    if (changed)
+        checking_review(c, t, i);
+    return true;
+}

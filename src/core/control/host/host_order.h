@@ -1,0 +1,17 @@
+#ifndef KITH_CONTROL_HOST_ORDER_H
+#define KITH_CONTROL_HOST_ORDER_H
+/*
+ * Start and stop order, from this host's view of the cluster. An instance starts when every service that it needs is
+ * available. It stops once its dependents that are also stopping have exited. It does not wait for dependents that keep
+ * running.
+ */
+#include "core/control/common/context.h"
+
+/* Needed services that it has to wait for: names, in mem, in the order of the specification. When time
+ * alone will change the answer, *at_us is lowered to then. */
+uint32_t host_order_waits(const struct context *c, const struct service_spec *spec,
+                          kith_time now_us, struct arena *mem, const struct bytes **ret_names,
+                          kith_time *at_us);
+bool host_order_may_stop(const struct context *c, const struct service *s);
+
+#endif

@@ -1,0 +1,146 @@
+#include "core/control/host/launch.h"
+
+#include "core/control/catalog/stopping.h"
+#include "core/control/host/attaching.h"
+#include "core/control/host/lease.h"
+#include "core/control/host/lifecycle.h"
+#include "core/control/host/rebind.h"
+#include "core/control/network/attachment.h"
+#include "core/control/network/network.h"
+#include "core/control/services/own_users.h"
+#include "core/control/services/values.h"
+
+const struct bound_port *launch_port(const struct local *i, struct bytes name)
+{
+    for (uint32_t k = 0; k < i->ports_n; k++) {
+        if (bytes_equal(i->ports[k].name, name))
+            return &i->ports[k];
+    }
+    return NULL;
+}
+
+/* The fixed port, the one it had before, or the next free one. 0: none. */
+static uint16_t choose_port(struct locals *locals, const struct turn *t, const struct local *i,
+                            const struct port_spec *spec)
+{
+    struct ports *ports = &locals->ports;
+    const struct bound_port *former = launch_port(i, spec->name);
+
+    if (attaching_has_namespace(i->spec) && (spec->inside || spec->port))
+        return spec->inside ? spec->inside : spec->port;
+    if (spec->port)
+        return ports_hold(ports, spec->port, &i->id, t->now_us) ? spec->port : 0;
+    if (former && former->port >= ports->low && former->port <= ports->high &&
+        ports_hold(ports, former->port, &i->id, t->now_us))
+        return former->port;
+    return ports_take(ports, &i->id, t->now_us);
+}
+
+bool launch_choose_ports(struct locals *locals, const struct turn *t, struct local *i)
+{
+    struct arena mem = {0};
+    struct bound_port *ports = arena_array(&mem, i->spec->ports_n, sizeof(*ports));
+    bool ok = true;
+
+    ports_release(&locals->ports, &i->id);
+    for (uint32_t k = 0; k < i->spec->ports_n && ok; k++) {
+        ports[k].name = i->spec->ports[k].name;
+        ports[k].port = choose_port(locals, t, i, &i->spec->ports[k]);
+        if (!ports[k].port) {
+            local_say(i, "this host has no free port for " BYTES_FMT,
+                      BYTES_ARG(i->spec->ports[k].name));
+            ok = false;
+        }
+    }
+    if (ok)
+        local_set_ports(i, ports, i->spec->ports_n);
+    arena_deinit(&mem);
+    return ok;
+}
+
+struct values launch_values(const struct context *c, const struct local *i)
+{
+    return (struct values){
+        .catalog = &c->catalog,
+        .mesh = c->mesh,
+        .mesh_at = i->network.address ? range_mesh(c->network->range) : 0,
+        .bus = &c->bus,
+        .place = &c->place,
+        .token_key = &c->token_key,
+        .token_ms = i->token_ms,
+        .service = i->spec ? i->spec->name : (struct bytes){0},
+        .addr = rebind_given(c, i),
+        .ports = i->ports,
+        .ports_n = i->ports_n,
+        .instance = i->id,
+        .slot = i->slot,
+        .devices = i->devices,
+    };
+}
+
+struct hook_spec launch_hook(const struct values *v, const struct hook_spec *hook,
+                             struct arena *mem)
+{
+    struct bytes *argv = arena_array(mem, hook->argv_n, sizeof(*argv));
+
+    for (uint32_t k = 0; k < hook->argv_n; k++)
+        argv[k] = values_resolve(v, hook->argv[k], mem);
+    return (struct hook_spec){.argv = argv,
+                              .argv_n = hook->argv_n,
+                              .timeout_ms = hook->timeout_ms ? hook->timeout_ms : LAUNCH_HOOK_MS};
+}
+
+void launch_resolve(struct context *c, struct local *i)
+{
+    const struct service_spec *spec = i->spec;
+    struct values v = launch_values(c, i);
+    struct buf slot = {0};
+
+    arena_reset(&i->run_mem);
+    struct bytes *argv = arena_array(&i->run_mem, spec->argv_n, sizeof(*argv));
+    struct pair *env = arena_array(&i->run_mem, spec->env_n + 1, sizeof(*env));
+    uint32_t env_n = spec->env_n;
+
+    for (uint32_t k = 0; k < spec->argv_n; k++)
+        argv[k] = values_resolve(&v, spec->argv[k], &i->run_mem);
+    for (uint32_t k = 0; k < spec->env_n; k++)
+        env[k] = (struct pair){.key = spec->env[k].key,
+                               .value = values_resolve(&v, spec->env[k].value, &i->run_mem)};
+    if (lease_is_needed(i))
+        env[env_n++] = (struct pair){.key = bytes_str(LAUNCH_FENCE),
+                                     .value = bytes_str(arena_printf(
+                                         &i->run_mem, "%llu", (unsigned long long)i->lease.fence))};
+    struct port_map *listens = arena_array(&i->run_mem, spec->ports_n, sizeof(*listens));
+    uint32_t listens_n = 0;
+
+    for (uint32_t k = 0; k < spec->ports_n && k < i->ports_n; k++) {
+        if (spec->ports[k].inside && !attaching_has_namespace(spec))
+            listens[listens_n++] = (struct port_map){spec->ports[k].inside, i->ports[k].port};
+    }
+    slot_print(&slot, &i->slot);
+    i->run = (struct effect_start){
+        .instance = i->id,
+        .service = spec_data_dir(spec),
+        .slot = arena_bytes(&i->run_mem, buf_bytes(&slot)),
+        .argv = argv,
+        .argv_n = spec->argv_n,
+        .env = env,
+        .env_n = env_n,
+        .user = own_users_text(spec, &i->run_mem),
+        .stop = stopping_policy(spec),
+        .limits = spec->limits,
+        .before_start = launch_hook(&v, &spec->before_start, &i->run_mem),
+        .before_stop = launch_hook(&v, &spec->before_stop, &i->run_mem),
+        .container = spec->container,
+        .artifact = spec->artifact,
+        .network = attaching_start(c, i),
+    };
+    i->run.container.in_stack = spec->stack.name.len > 0;
+    if (attaching_has_namespace(spec) && !spec->container.hostname.len)
+        i->run.container.hostname =
+            attachment_hostname(i->network.joined_pid ? &i->network.joined : &i->id, &i->run_mem);
+    i->run.container.hosts_n = 0; /* a file: rendering.h */
+    i->run.container.listens = listens;
+    i->run.container.listens_n = listens_n;
+    buf_deinit(&slot);
+}

@@ -1,0 +1,281 @@
+#include "core/control/host/lease.h"
+
+#include "core/control/catalog/realm_rows.h"
+#include "core/control/catalog/stopping.h"
+#include "core/control/host/exits.h"
+#include "core/control/host/fencing.h"
+#include "core/control/host/launch.h"
+#include "core/control/host/lifecycle.h"
+#include "core/control/host/local.h"
+#include "lib/base/plant.h"
+
+bool lease_is_needed(const struct local *i)
+{
+    return i->spec && i->spec->partition == PARTITION_QUORUM;
+}
+
+/* ---- its row ---- */
+
+struct held { /* the row, as it is known here; number 0: there is none */
+    struct lease_row row;
+    kith_time over_us; /* whoever had it has surely ended then */
+    bool ours;         /* it names this instance, which has not ended */
+};
+
+static struct held look_at(const struct context *c, const struct local *i, const struct ulid *id)
+{
+    const struct lease_known *lease = leases_find(&c->catalog.leases, id, &i->slot);
+    struct held ret = {.over_us = lease_over_us(lease)};
+
+    if (!lease)
+        return ret;
+    ret.row = lease->row;
+    ret.ours = !ret.row.ended && ulid_equal(&ret.row.node, &c->self) &&
+               ulid_equal(&ret.row.instance, &i->id);
+    return ret;
+}
+
+static bool uses_names(const struct context *c)
+{
+    return members_feature(c->catalog.members) >= FEATURE_NAME_LEASES &&
+           !PLANTED(PLANT_NO_NAME_LEASE);
+}
+
+/* The row for the slot of its service's name. The name outlasts the removal of the service. */
+static struct held look_at_name(const struct context *c, struct local *i)
+{
+    const struct service *s = catalog_get(&c->catalog, &i->service);
+
+    if (s && s->known)
+        i->lease.name = leases_name_id(s->row.name);
+    else if (ulid_is_zero(&i->lease.name))
+        i->lease.name = leases_name_id(i->spec->name);
+    return uses_names(c) ? look_at(c, i, &i->lease.name) : (struct held){0};
+}
+
+static uint64_t next_name_number(const struct context *c, const struct held *named)
+{
+    return uses_names(c) ? named->row.number + 1 : 0;
+}
+
+/* Another instance may still run by it. */
+static bool is_taken(const struct turn *t, const struct held *held)
+{
+    return !held->ours && t->now_us < held->over_us && !PLANTED(PLANT_LEASE_TAKEN);
+}
+
+/* What was asked for and not answered is asked again as it was: whichever of them is granted, the answer is known by
+ * its time. After LEASE_FRESH that would be old, and the time counts from now. */
+static void ask(struct locals *locals, const struct turn *t, struct local *i, enum lease_step step,
+                const struct lease_row *row, uint64_t name_number, kith_time *at_us)
+{
+    struct lease *l = &i->lease;
+
+    if (l->step != step || l->ask.number != row->number || l->name_number != name_number ||
+        t->boot_us >= l->ask.asked_us + LEASE_FRESH) {
+        if (l->step != step)
+            l->since_us = t->now_us;
+        l->step = step;
+        l->ask = *row;
+        l->name_number = name_number;
+        l->ask.asked_us = t->boot_us;
+        l->again_us = t->now_us;
+    }
+    if (t->now_us >= l->again_us) {
+        l->again_us = t->now_us + LEASE_AGAIN;
+        l->sends = locals->claims = true;
+    }
+    kith_time old_us = t->now_us + l->ask.asked_us + LEASE_FRESH - t->boot_us;
+
+    *at_us = kith_time_min(*at_us, kith_time_min(l->again_us, old_us));
+}
+
+/* ---- start ---- */
+
+static bool is_granted(const struct turn *t, const struct lease *l, const struct held *held)
+{
+    return l->step == LEASE_STARTS && held->ours && held->row.number == l->ask.number &&
+           held->row.asked_us == l->ask.asked_us && held->row.fence == l->ask.fence &&
+           t->boot_us < l->ask.asked_us + LEASE_FRESH;
+}
+
+static void say_votes(const struct context *c, struct local *i)
+{
+    struct arena mem = {0};
+
+    local_say(i, "%s",
+              quorum_say(&mem, &c->catalog,
+                         "waits for its lease, which a majority of the voters must grant: ", ""));
+    arena_deinit(&mem);
+}
+
+static void say_wait(struct context *c, struct turn *t, struct local *i, const struct held *held)
+{
+    if (i->lease.awaits)
+        local_say(i,
+                  "waits until the previous instance of its slot on " BYTES_FMT
+                  " has exited, or its lease has expired",
+                  BYTES_ARG(node_name(&c->catalog, &held->row.node)));
+    else if (t->now_us >= i->lease.since_us + LEASE_QUIET)
+        say_votes(c, i);
+    else
+        return; /* usually it takes some milliseconds, and nobody need hear of it */
+    local_write(c, t, i);
+}
+
+/* Higher than any before, also of a service of that name that was removed. */
+static uint64_t next_fence(const struct turn *t, const struct local *i, const struct held *held,
+                           const struct held *named)
+{
+    uint64_t now_ms = t->wall_us > 0 ? (uint64_t)(t->wall_us / KITH_MS) : 0;
+    uint64_t from = now_ms + realm_rows_fence(t->state, i->spec->name);
+    uint64_t last = held->row.fence > named->row.fence ? held->row.fence : named->row.fence;
+
+    return last >= from ? last + 1 : from;
+}
+
+/* Until everything that the process started is killed at the latest. */
+static uint32_t lasts_ms(const struct service_spec *spec)
+{
+    uint64_t ms = (uint64_t)(LEASE_TERM + LEASE_SPARE) / KITH_MS + stopping_policy(spec).grace_ms;
+
+    return ms < UINT32_MAX ? (uint32_t)ms : UINT32_MAX;
+}
+
+bool lease_may_start(struct locals *locals, struct context *c, struct turn *t, struct local *i,
+                     kith_time *at_us)
+{
+    struct lease *l = &i->lease;
+    struct held held = look_at(c, i, &i->service), named = look_at_name(c, i);
+    const struct held *awaited = is_taken(t, &held) ? &held : &named;
+
+    if (is_granted(t, l, &held)) {
+        l->step = LEASE_RESTS; /* for this one start */
+        l->awaits = l->lapsed = false;
+        l->until_us = held.row.asked_us + LEASE_TERM;
+        l->fence = held.row.fence;
+        return true;
+    }
+    /* Nothing of ours runs. */
+    l->awaits = is_taken(t, awaited);
+    if (l->awaits) {
+        *at_us = kith_time_min(*at_us, awaited->over_us);
+    } else {
+        struct lease_row want = {.node = c->self,
+                                 .instance = i->id,
+                                 .number = held.row.number + 1,
+                                 .fence = next_fence(t, i, &held, &named),
+                                 .lasts_ms = lasts_ms(i->spec)};
+
+        ask(locals, t, i, LEASE_STARTS, &want, next_name_number(c, &named), at_us);
+    }
+    say_wait(c, t, i, awaited);
+    return false;
+}
+
+/* ---- keep ---- */
+
+static void extend(const struct context *c, struct turn *t, struct local *i,
+                   const struct lease_row *row)
+{
+    kith_time until_us = row->asked_us + LEASE_TERM;
+
+    if (row->asked_us > t->boot_us || until_us <= i->lease.until_us) /* of an earlier boot; known */
+        return;
+    i->lease.until_us = until_us;
+    i->lease.fence = row->fence;
+    if (fencing_applies(c, i)) /* it tells kith-run the earlier of two ends */
+        return;
+    effects_add(t->out, &(struct effect){
+                            .kind = EFFECT_LEASE,
+                            .lease = {.instance = i->id, .until_us = until_us},
+                        });
+}
+
+static void renew(struct locals *locals, const struct context *c, struct turn *t, struct local *i,
+                  const struct lease_row *row, kith_time *at_us)
+{
+    kith_time left_us = row->asked_us + LEASE_RENEW - t->boot_us;
+    struct lease_row want = *row;
+
+    extend(c, t, i, row);
+    if (left_us > 0 && left_us <= LEASE_RENEW) {
+        *at_us = kith_time_min(*at_us, t->now_us + left_us);
+        return;
+    }
+    struct held named = look_at_name(c, i);
+
+    want.number++;
+    if (is_taken(t, &named))
+        *at_us = kith_time_min(*at_us, named.over_us);
+    else
+        ask(locals, t, i, LEASE_KEEPS, &want, next_name_number(c, &named), at_us);
+}
+
+/* A run of a job that is stopped for its lease has failed. */
+static void stop(struct context *c, struct turn *t, struct local *i, const char *why)
+{
+    lifecycle_stop(c, t, i, /* again= */ i->run_ms != 0, why);
+    if (i->run_ms)
+        i->ill = EXITS_LEASE_LOST;
+}
+
+static void keep(struct locals *locals, struct context *c, struct turn *t, struct local *i,
+                 kith_time *at_us)
+{
+    struct lease *l = &i->lease;
+    struct held held = look_at(c, i, &i->service);
+
+    if (l->lapsed) /* kith-run may have decided so, too */
+        return;
+    if (held.row.number && !held.ours) {
+        if (i->phase == PHASE_UP)
+            stop(c, t, i, "another instance holds the lease of its slot");
+        return;
+    }
+    if (held.ours)
+        renew(locals, c, t, i, &held.row, at_us);
+    if (i->phase != PHASE_UP || !l->until_us)
+        return;
+    kith_time left_us = l->until_us - LEASE_LAST - t->boot_us;
+
+    if (left_us > 0)
+        *at_us = kith_time_min(*at_us, t->now_us + left_us);
+    if (left_us > 0)
+        return;
+    l->lapsed = true;
+    stop(c, t, i, "its lease has expired: a majority of the voters must renew it");
+}
+/* ---- end ---- */
+
+static void give_back(struct locals *locals, struct context *c, struct turn *t, struct local *i,
+                      kith_time *at_us)
+{
+    struct lease *l = &i->lease;
+    struct held held = look_at(c, i, &i->service), named = look_at_name(c, i);
+    struct lease_row want = held.ours ? held.row : named.row;
+
+    if (!held.ours && !named.ours) {
+        l->step = LEASE_RESTS;
+        l->ends = false;
+        return;
+    }
+    want.number = held.ours ? want.number + 1 : 0; /* that row is deleted with its service */
+    want.ended = true;
+    ask(locals, t, i, LEASE_ENDS, &want, named.ours ? named.row.number + 1 : 0, at_us);
+    l->ends = t->now_us < l->since_us + LEASE_ENDED;
+}
+
+void lease_settle(struct locals *locals, struct context *c, struct turn *t, struct local *i,
+                  kith_time *at_us)
+{
+    if (!lease_is_needed(i))
+        return;
+    if (i->phase != PHASE_IDLE) {
+        keep(locals, c, t, i, at_us);
+    } else if (i->state != INSTANCE_STATE_PENDING) {
+        i->lease.awaits = false;
+        i->lease.until_us = 0;
+        give_back(locals, c, t, i, at_us);
+    }
+}

@@ -1,0 +1,48 @@
+#ifndef KITH_CONTROL_LEASE_H
+#define KITH_CONTROL_LEASE_H
+/*
+ * The leases that instances of a service with `partition: quorum` need to run: one row of table lease for each slot,
+ * decided by a majority of the voters (catalog/voters.h, kv/claiming.h). So two sides of a partition never run the same
+ * slot.
+ *
+ *     start   a process starts when its host is granted the lease, with a higher fencing number each time
+ *     keep    its host renews the lease every LEASE_RENEW. It lasts LEASE_TERM from the time of the request
+ *     lapse   the instance stops when the lease expires: this host signals it LEASE_LAST before, and kith-run stops it
+ *             independently of the daemon
+ *     end     once it has exited, its host releases the lease, and another host may take it immediately
+ *
+ * Another host may take an unrenewed lease when it has certainly expired: the holder counts from its request, and the
+ * other host counts from when it first saw the row, which is later, and adds a margin (catalog/leases.h). Each write
+ * names the number that it follows, so only one contender gets the lease, and never one that missed a renewal.
+ *
+ * A service that is removed and created again, or created on both sides of a partition, has two ids. So each decision
+ * also writes a second row, for the slot of the service's name, and needs both to be free. Those rows are never
+ * deleted. A run of a job with `partition: quorum` holds the lease of the job's one slot.
+ *
+ * Terms use the clock that keeps running while a host is suspended (turn.boot_us).
+ */
+#include "core/control/common/context.h"
+
+struct local;
+struct locals;
+
+#define LEASE_TERM  (12 * KITH_SEC) /* a daemon that restarts is away for less */
+#define LEASE_RENEW (3 * KITH_SEC)
+#define LEASE_FRESH (4 * KITH_SEC)  /* a process starts by none that was asked for earlier */
+#define LEASE_AGAIN (500 * KITH_MS) /* what is not answered is asked again */
+#define LEASE_LAST  (200 * KITH_MS) /* before its end it is renewed no more */
+#define LEASE_QUIET (1 * KITH_SEC)  /* nobody need hear that it is waited for */
+#define LEASE_SPARE (1 * KITH_SEC)  /* after its grace, until everything is killed */
+#define LEASE_ENDED (3 * KITH_SEC)  /* a daemon that ends waits so long until others know */
+
+/* Whether this instance needs one. */
+bool lease_is_needed(const struct local *i);
+/* PHASE_IDLE, and all else is there. False: it waits for its lease. */
+bool lease_may_start(struct locals *locals, struct context *c, struct turn *t, struct local *i,
+                     kith_time *at_us);
+/* Renews it while there is a process, ends that in time, and gives the lease back. `at_us` is lowered to when to come
+ * again. */
+void lease_settle(struct locals *locals, struct context *c, struct turn *t, struct local *i,
+                  kith_time *at_us);
+
+#endif

@@ -1,0 +1,440 @@
+#include "core/control/host/lifecycle.h"
+
+#include "core/control/catalog/spec_diff.h"
+#include "core/control/catalog/stopping.h"
+#include "core/control/host/admission.h"
+#include "core/control/host/app_token.h"
+#include "core/control/host/attaching.h"
+#include "core/control/host/checking.h"
+#include "core/control/host/data_dirs.h"
+#include "core/control/host/draining.h"
+#include "core/control/host/exits.h"
+#include "core/control/host/fencing.h"
+#include "core/control/host/launch.h"
+#include "core/control/host/local.h"
+#include "core/control/host/log_source.h"
+#include "core/control/host/mounting.h"
+#include "core/control/host/rebind.h"
+#include "core/control/host/rendering.h"
+#include "core/control/host/rolling.h"
+#include "core/control/host/run_here.h"
+#include "core/control/host/unsealing.h"
+#include "lib/base/plant.h"
+
+#define SIGNAL_KILL 9
+#define NOT_STARTED 127 /* the status that shells give */
+
+void lifecycle_signal(struct turn *t, const struct ulid *id, int signal)
+{
+    struct effect effect = {.kind = EFFECT_SIGNAL, .signal = {.instance = *id, .signal = signal}};
+
+    effects_add(t->out, &effect);
+}
+
+void lifecycle_clean(struct turn *t, const struct ulid *id)
+{
+    effects_add(t->out, &(struct effect){
+                            .kind = EFFECT_CLEAN, .wait = state_token(t->state), .clean = *id});
+}
+
+void lifecycle_rest(struct locals *locals, struct context *c, struct turn *t, struct local *i,
+                    enum instance_state state)
+{
+    ports_release(&locals->ports, &i->id);
+    i->phase = PHASE_IDLE;
+    i->state = state;
+    i->pid = 0;
+    i->waits_n = 0;
+    i->again = false;
+    i->ended_us = t->now_us;
+    local_write(c, t, i);
+}
+
+static void start(struct context *c, struct turn *t, struct local *i)
+{
+    struct arena mem = {0};
+
+    rebind_begin(i);
+    app_token_renew(c, t, i);
+    launch_resolve(c, i);
+    if (!unsealing_begin(c, t, i, &mem)) { /* since its ports were tried */
+        arena_deinit(&mem);
+        return;
+    }
+    rendering_begin(c, i, &mem);
+    log_source_begin(c, i);
+    data_dirs_want(c, i, &i->run);
+    mounting_resolve(c, i);
+    if (i->run.container.in_stack && !i->run_ms)
+        i->run.version =
+            version_first_alike(t->state, &i->service, &i->spec_id, /* checks= */ false);
+    i->run.ports = i->ports;
+    i->run.ports_n = i->ports_n;
+    fencing_begin(c, i);
+    i->values_hash = values_hash(&c->catalog, i->spec);
+    i->phase = PHASE_STARTING;
+    i->fetching = FETCHING_NOT;
+    i->state = INSTANCE_STATE_STARTING;
+    i->pid = 0;
+    i->started_ms = t->wall_us / KITH_MS;
+    i->waits_n = 0;
+    i->behind = (struct behind){0};
+    i->lasted = false;
+    i->fails = 0;
+    i->impossible = false;
+    i->done = false;
+    local_say(i, "starts");
+    local_write(c, t, i);
+    local_intend(t, i);
+    effects_add(t->out, &(struct effect){
+                            .kind = EFFECT_START, .wait = state_token(t->state), .start = i->run});
+    i->run.files_n = 0; /* they lie in mem */
+    unsealing_end(i);
+    arena_deinit(&mem);
+}
+
+static void claim(struct context *c, struct turn *t, struct local *i)
+{
+    i->phase = PHASE_CLAIMING;
+    effects_add(t->out, &(struct effect){
+                            .kind = EFFECT_CLAIM,
+                            .claim = {.instance = i->id,
+                                      .addr = bytes_str(c->host.bind),
+                                      .ports = i->ports,
+                                      .ports_n = i->ports_n},
+                        });
+}
+
+void lifecycle_begin(struct locals *locals, struct context *c, struct turn *t, struct local *i)
+{
+    if (!admission_devices(locals, c, i) || !launch_choose_ports(locals, t, i))
+        lifecycle_rest(locals, c, t, i, INSTANCE_STATE_REFUSED);
+    else if (i->ports_n && !attaching_has_namespace(i->spec) &&
+             !PLANTED(PLANT_PORT_TWICE)) /* trying it would catch that one */
+        claim(c, t, i);
+    else
+        start(c, t, i);
+}
+
+static bool is_fixed(const struct local *i, uint16_t port)
+{
+    for (uint32_t k = 0; k < i->spec->ports_n; k++) {
+        if (i->spec->ports[k].port == port)
+            return true;
+    }
+    return false;
+}
+
+void lifecycle_claimed(struct locals *locals, struct context *c, struct turn *t, struct local *i,
+                       const struct event_claimed *e)
+{
+    if (i->phase != PHASE_CLAIMING)
+        return;
+    i->phase = PHASE_IDLE;
+    for (uint32_t k = 0; k < e->ports_n; k++) {
+        if (is_fixed(i, e->ports[k].port)) {
+            local_say(i, "port %u of this host is in use by another program", e->ports[k].port);
+            lifecycle_rest(locals, c, t, i, INSTANCE_STATE_REFUSED);
+            return;
+        }
+        ports_avoid(&locals->ports, e->ports[k].port, t->now_us);
+    }
+    if (!e->ports_n && i->state == INSTANCE_STATE_PENDING && !c->leaving && !c->halting &&
+        !mounting_awaits(locals, c, t, i))
+        start(c, t, i);
+    /* else host_settle() looks at it again */
+}
+
+/* Also how it ended before, which else would be told for the moments between its starts only. */
+static void say_up(struct local *i, const char *how)
+{
+    struct buf before = {0};
+
+    exits_print(&before, i);
+    if (i->history.count)
+        local_say(i, "%s; before that it %s", how, buf_cstr(&before));
+    else
+        local_say(i, "%s", how);
+    buf_deinit(&before);
+}
+
+/* Another host has it up, as it is to be here. */
+static bool runs_elsewhere(const struct context *c, const struct local *i)
+{
+    const struct service *s = catalog_get(&c->catalog, &i->service);
+    const struct instance *other;
+
+    if (!s)
+        return false;
+    INSTANCES_FOREACH (other, service_instances(s)) {
+        if (!ulid_equal(instance_node(other), &c->self) && !other->young &&
+            instance_healthy(&c->catalog, other) && ulid_equal(instance_spec(other), &i->spec_id))
+            return true;
+    }
+    return false;
+}
+
+/* Where that is this host's own trouble, others are to take it. */
+static void not_started(struct locals *locals, struct context *c, struct turn *t, struct local *i,
+                        const struct event_started *e)
+{
+    struct buf how = {0};
+
+    buf_printf(&how, "could not be started: " BYTES_FMT, BYTES_ARG(e->why));
+    local_intend_no_more(t, i);
+    if (i->fetching == FETCHING_ENDS) {
+        i->started_ms = 0;
+        local_say(i, "was stopped while its image or artifact was being fetched");
+        lifecycle_rest(locals, c, t, i, INSTANCE_STATE_STOPPED);
+    } else if (e->hook_status) {
+        i->exit_status = e->hook_status;
+        exits_ended(locals, c, t, i, buf_cstr(&how));
+    } else if (i->run_ms && (!e->by_host || run_here_is_hopeless(t, i))) {
+        i->exit_status = NOT_STARTED;
+        exits_ended(locals, c, t, i, buf_cstr(&how));
+    } else if (e->by_host || runs_elsewhere(c, i)) {
+        i->run_retried = true;
+        if (ulid_is_zero(&i->data))
+            i->started_ms = 0; /* it never ran here, so nothing binds its slot to this host */
+        local_say(i, "%s", buf_cstr(&how));
+        effect_log(t->out, LOG_WARN_, "instance %s of " BYTES_FMT " %s", ulid_text(&i->id).s,
+                   BYTES_ARG(i->spec->name), buf_cstr(&how));
+        lifecycle_rest(locals, c, t, i, INSTANCE_STATE_REFUSED);
+    } else {
+        i->impossible = true;
+        exits_again(locals, c, t, i, buf_cstr(&how));
+    }
+    buf_deinit(&how);
+}
+
+/* EVENT_STARTED says that it waits. */
+static void fetching_say(struct context *c, struct turn *t, struct local *i,
+                         const struct event_started *e)
+{
+    if (i->fetching == FETCHING_NOT)
+        i->fetching = FETCHING;
+    local_say(i, BYTES_FMT, BYTES_ARG(e->why));
+    local_write(c, t, i);
+}
+
+void lifecycle_started(struct locals *locals, struct context *c, struct turn *t, struct local *i,
+                       const struct event_started *e)
+{
+    if (i->phase != PHASE_STARTING)
+        return;
+    if (e->fetches) {
+        fetching_say(c, t, i, e);
+        return;
+    }
+    if (!e->by_host || !ulid_is_zero(&e->aside))
+        data_dirs_started(locals, c, t, i, e);
+    if (!e->pid) {
+        not_started(locals, c, t, i, e);
+        return;
+    }
+    c->counts.instances_started++;
+    i->phase = PHASE_UP;
+    i->pid = e->pid;
+    i->started_ms = e->started_ms;
+    checking_begin(i, t->now_us);
+    listening_begin(locals, i);
+    say_up(i, i->state == INSTANCE_STATE_RUNNING ? "runs" : "started, waits for its first checks");
+    local_write(c, t, i);
+}
+
+void lifecycle_exited(struct locals *locals, struct context *c, struct turn *t, struct local *i,
+                      const struct event_exited *e)
+{
+    struct buf how = {0};
+    enum phase was = i->phase;
+
+    if (was == PHASE_IDLE || was == PHASE_CLAIMING)
+        return;
+    i->exit_status = e->exit_status;
+    i->ran_out = e->ran_out;
+    checking_end(i);
+    local_intend_no_more(t, i);
+    exits_print(&how, i);
+    if (was != PHASE_ENDING && e->lapsed && i->run_ms) {
+        i->ill = EXITS_LEASE_LOST;
+        exits_cut_short(locals, c, t, i);
+    } else if (was != PHASE_ENDING && e->lapsed) {
+        local_say(i, "its lease expired while this daemon was down");
+        lifecycle_rest(locals, c, t, i, INSTANCE_STATE_STOPPED);
+    } else if (was != PHASE_ENDING) {
+        c->counts.instances_ended++;
+        exits_ended(locals, c, t, i, buf_cstr(&how));
+    } else if (i->again && i->ill) {
+        exits_cut_short(locals, c, t, i);
+    } else if (i->again) {
+        i->phase = PHASE_IDLE;
+        i->again = false;
+        i->state = INSTANCE_STATE_PENDING;
+        i->pid = 0;
+        i->restarts++;
+        i->retry_us = t->now_us;
+        local_write(c, t, i);
+    } else {
+        if (!i->killed && !i->ends_as) /* else its reason says more */
+            local_say(i, "%s", buf_cstr(&how));
+        lifecycle_rest(locals, c, t, i, i->ends_as ? i->ends_as : INSTANCE_STATE_STOPPED);
+    }
+    lifecycle_clean(t, &i->id);
+    buf_deinit(&how);
+}
+
+/* kith-run first runs that, and then hands the signal on. */
+static uint32_t hook_ms(const struct local *i)
+{
+    return i->run.before_stop.argv_n ? i->run.before_stop.timeout_ms : 0;
+}
+
+/* Its grace begins with the signal, also when this host stood still meanwhile. */
+static void tell_end(struct turn *t, struct local *i)
+{
+    struct stop_policy stop = stopping_policy(i->spec);
+
+    i->tell_us = 0;
+    i->kill_us = t->now_us + (stop.grace_ms + hook_ms(i)) * KITH_MS;
+    lifecycle_signal(t, &i->id, stop.signal);
+}
+
+/* It has not heard of its end yet. */
+static void go_on(struct context *c, struct turn *t, struct local *i, const char *why)
+{
+    i->phase = PHASE_UP;
+    i->state = INSTANCE_STATE_RUNNING; /* else it would have been told at once */
+    i->again = i->leaves = false;
+    i->tell_us = 0;
+    checking_resume(i, t->now_us);
+    local_say(i, "keeps running: %s", why);
+    local_write(c, t, i);
+}
+
+void lifecycle_keep(struct context *c, struct turn *t, struct local *i)
+{
+    if (i->phase == PHASE_ENDING && i->leaves && i->tell_us && rolling_is_current(c, t, i))
+        go_on(c, t, i, "its slot is wanted again");
+}
+
+/* False: it is to end all the same. */
+static bool is_kept(struct context *c, struct turn *t, struct local *i)
+{
+    const char *why = i->again && !i->ill && !i->waits_n ? rolling_is_off(c, t, i) : NULL;
+
+    if (why)
+        go_on(c, t, i, why);
+    return why != NULL;
+}
+
+void lifecycle_stop(struct context *c, struct turn *t, struct local *i, bool again, const char *why)
+{
+    struct stop_policy stop = stopping_policy(i->spec);
+    kith_time tell_us = draining_begin(c, t, i);
+
+    i->phase = PHASE_ENDING;
+    i->state = INSTANCE_STATE_STOPPING;
+    i->again = again;
+    i->ill = NULL;
+    i->leaves = false;
+    i->ends_as = 0;
+    i->killed = false;
+    i->tell_us = tell_us;
+    i->kill_us = (i->drain_us ? i->drain_us : tell_us) + (stop.grace_ms + hook_ms(i)) * KITH_MS;
+    checking_end(i);
+    local_say(i, "%s", why);
+    local_write(c, t, i);
+    catalog_linger(&c->catalog, &c->self, &i->id, /* on= */ tell_us > t->now_us);
+    if (tell_us == t->now_us && !draining_waits(t, i))
+        tell_end(t, i);
+}
+
+void lifecycle_restart_now(struct context *c, struct turn *t, struct local *i, const char *why)
+{
+    lifecycle_stop(c, t, i, /* again= */ true, why);
+    catalog_linger(&c->catalog, &c->self, &i->id, /* on= */ false);
+    if (i->tell_us)
+        tell_end(t, i);
+}
+
+void lifecycle_leave(struct context *c, struct turn *t, struct local *i, const char *why)
+{
+    lifecycle_stop(c, t, i, /* again= */ false, why);
+    i->leaves = true;
+}
+
+void lifecycle_await_end(struct context *c, struct turn *t, struct local *i)
+{
+    i->phase = PHASE_ENDING;
+    i->state = INSTANCE_STATE_STOPPING;
+    i->ends_as = 0;
+    i->kill_us = t->now_us + stopping_policy(i->spec).grace_ms * KITH_MS;
+    checking_end(i);
+    local_say(i, "was signalled to stop before its daemon restarted");
+    local_write(c, t, i);
+}
+
+/* Its grace is over. Said once, however often it has to be told. */
+static void kill_it(struct context *c, struct turn *t, struct local *i)
+{
+    struct stop_policy stop = stopping_policy(i->spec);
+
+    lifecycle_signal(t, &i->id, SIGNAL_KILL);
+    i->kill_us = t->now_us + LIFECYCLE_KILL_AGAIN;
+    if (i->killed)
+        return;
+    i->killed = true;
+    local_say(i, "killed: it had not exited %u ms after signal %u", (unsigned)stop.grace_ms,
+              stop.signal);
+    local_write(c, t, i);
+    effect_log(t->out, LOG_WARN_, "instance %s of " BYTES_FMT " is " BYTES_FMT, ulid_text(&i->id).s,
+               BYTES_ARG(i->spec->name), BYTES_ARG(buf_bytes(&i->reason)));
+}
+
+void lifecycle_time(struct context *c, struct turn *t, struct local *i)
+{
+    if (i->phase == PHASE_ENDING && i->tell_us && t->now_us >= i->tell_us) {
+        catalog_linger(&c->catalog, &c->self, &i->id, /* on= */ false);
+        if (!is_kept(c, t, i) && !draining_waits(t, i))
+            tell_end(t, i);
+    }
+    if (i->phase == PHASE_ENDING && t->now_us >= i->kill_us)
+        kill_it(c, t, i);
+    if (i->phase == PHASE_UP)
+        checking_time(c, t, i);
+    if (i->state == INSTANCE_STATE_STOPPED) /* nobody misses what is not to run */
+        uptime_deinit(&i->uptime);
+    else
+        uptime_note(&i->uptime, i->state == INSTANCE_STATE_RUNNING, t->now_us);
+}
+
+kith_time lifecycle_deadline(const struct local *i)
+{
+    if (i->phase == PHASE_ENDING)
+        return i->tell_us ? i->tell_us : i->kill_us;
+    return i->phase == PHASE_UP ? checking_deadline(i) : KITH_NEVER;
+}
+
+/* ---- waiting for an image ---- */
+
+#define SIGNAL_KILL 9
+
+void fetching_end(struct turn *t, struct local *i)
+{
+    if (i->fetching != FETCHING)
+        return;
+    i->fetching = FETCHING_ENDS;
+    lifecycle_signal(t, &i->id, SIGNAL_KILL);
+}
+
+void fetching_review(struct context *c, struct turn *t, struct local *i)
+{
+    const struct service *s = catalog_get(&c->catalog, &i->service);
+    const struct service_spec *spec = s ? service_spec(&c->catalog, s) : NULL;
+
+    if (i->fetching == FETCHING && !i->proven && spec &&
+        (!bytes_equal(spec->container.image, i->spec->container.image) ||
+         !bytes_equal(spec->artifact.url, i->spec->artifact.url) ||
+         !bytes_equal(spec->artifact.sha256, i->spec->artifact.sha256)))
+        fetching_end(t, i);
+}

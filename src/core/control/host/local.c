@@ -1,0 +1,283 @@
+#include "core/control/host/local.h"
+#include "core/control/catalog/mentions.h"
+#include "core/control/catalog/versions.h"
+#include "core/control/host/app_token.h"
+
+#include "core/control/host/attaching.h"
+#include "core/control/host/rebind.h"
+#include "core/control/placement/hold.h"
+#include "core/wire/text.h"
+#include "lib/base/mem.h"
+
+#include <stdarg.h>
+
+#define INTENT "host/"
+
+struct local *local_find(const struct locals *l, const struct ulid *id)
+{
+    struct local key = {.id = *id};
+
+    return TREE_FIND(local_tree, (struct local_tree *)(uintptr_t)&l->tree, &key);
+}
+
+struct local *locals_first(const struct locals *l)
+{
+    return TREE_FIRST(local_tree, (struct local_tree *)(uintptr_t)&l->tree);
+}
+
+struct local *local_new(struct locals *l, const struct ulid *id)
+{
+    struct local *i = mem_alloc(sizeof(*i));
+
+    i->id = *id;
+    TREE_INSERT(local_tree, &l->tree, i);
+    return i;
+}
+
+void local_free(struct locals *l, struct local *i)
+{
+    TREE_REMOVE(local_tree, &l->tree, i);
+    ports_release(&l->ports, &i->id);
+    arena_deinit(&i->spec_mem);
+    arena_deinit(&i->ports_mem);
+    arena_deinit(&i->network_mem);
+    arena_deinit(&i->run_mem);
+    arena_deinit(&i->waits_mem);
+    buf_deinit(&i->reason);
+    check_log_deinit(&i->results);
+    uptime_deinit(&i->uptime);
+    mem_free(i->former);
+    mem_free(i);
+}
+
+void locals_deinit(struct locals *l)
+{
+    struct local *i, *next;
+
+    TREE_FOREACH_SAFE(i, local_tree, &l->tree, next)
+    local_free(l, i);
+    ports_deinit(&l->ports);
+}
+
+const struct placement *local_placement(const struct context *c, const struct local *i)
+{
+    const struct service *s = catalog_get(&c->catalog, &i->service);
+
+    return s ? catalog_placement(s, &i->slot) : NULL;
+}
+
+const struct placement *local_named(const struct context *c, const struct local *i)
+{
+    const struct placement *p = local_placement(c, i);
+
+    return p && ulid_equal(&p->row.node, &c->self) && ulid_equal(&p->row.instance, &i->id) ? p
+                                                                                           : NULL;
+}
+
+void local_set_ports(struct local *i, const struct bound_port *ports, uint32_t ports_n)
+{
+    struct arena mem = {0};
+    struct bound_port *copy = arena_array(&mem, ports_n, sizeof(*copy));
+
+    for (uint32_t k = 0; k < ports_n; k++)
+        copy[k] =
+            (struct bound_port){.name = arena_bytes(&mem, ports[k].name), .port = ports[k].port};
+    arena_deinit(&i->ports_mem);
+    i->ports_mem = mem;
+    i->ports = copy;
+    i->ports_n = ports_n;
+}
+
+void local_set_waits(struct local *i, const struct bytes *names, uint32_t names_n)
+{
+    arena_reset(&i->waits_mem);
+    struct bytes *copy = arena_array(&i->waits_mem, names_n, sizeof(*copy));
+
+    for (uint32_t k = 0; k < names_n; k++)
+        copy[k] = arena_bytes(&i->waits_mem, names[k]);
+    i->waits = copy;
+    i->waits_n = names_n;
+}
+
+void local_load(struct local *i, const struct instance *row, const struct state *state)
+{
+    struct arena mem = {0};
+    const struct instance_row *r = instance_says(row, &mem);
+
+    i->service = r->service;
+    i->slot = instance_slot(row);
+    i->epoch = r->epoch;
+    i->state = r->state;
+    i->known_at_start = true;
+    i->given_up = false;
+    i->spec_id = r->spec;
+    i->found_spec = r->started_ms && !r->waits_n ? r->spec : (struct ulid){0};
+    i->spec = version_spec(state, &r->service, &r->spec, &i->spec_mem);
+    i->values_hash = r->values_hash;
+    i->restart_stamp = r->restart_stamp;
+    local_set_ports(i, r->ports, r->ports_n);
+    i->pid = r->pid;
+    i->lasted = r->state == INSTANCE_STATE_RUNNING && !r->young;
+    i->started_ms = r->started_ms;
+    i->exit_status = r->exit_status;
+    i->done = r->done;
+    i->run_ms = r->run_ms;
+    i->run_attempt = r->attempt;
+    i->ended_ms = r->ended_ms;
+    i->restarts = r->restarts;
+    i->ends = r->ends;
+    i->figures.restarts = r->restarts;
+    i->data = r->data;
+    i->devices = r->devices;
+    i->lease.fence = r->fence;
+    attaching_load(i, &r->network);
+    local_say(i, BYTES_FMT, BYTES_ARG(r->reason));
+    arena_deinit(&mem);
+}
+
+bool local_take_spec(struct context *c, struct turn *t, struct local *i)
+{
+    const struct service *s = catalog_get(&c->catalog, &i->service);
+
+    if (!s || !s->known || !service_has_spec(s))
+        return false;
+    i->restart_stamp = s->row.restart_stamp;
+    i->proven = false;
+    if (!i->spec || !ulid_equal(&i->spec_id, &s->row.spec))
+        local_take_version(t, i, &s->row.spec);
+    return i->spec != NULL;
+}
+
+void local_take_version(struct turn *t, struct local *i, const struct ulid *spec)
+{
+    arena_reset(&i->spec_mem);
+    i->impossible = false; /* that was another version */
+    i->spec_id = *spec;
+    i->spec = version_spec(t->state, &i->service, spec, &i->spec_mem);
+}
+
+void local_say(struct local *i, const char *format, ...)
+{
+    struct arena mem = {0};
+    va_list args;
+
+    va_start(args, format);
+    struct bytes line = wire_text_format(&mem, INSTANCE_ROW_REASON_MAX, format, args);
+    va_end(args);
+    buf_reset(&i->reason);
+    buf_append(&i->reason, line.data, line.len);
+    arena_deinit(&mem);
+}
+
+bool local_rests(const struct context *c, const struct local *i, bool runs)
+{
+    const struct service *s = catalog_get(&c->catalog, &i->service);
+
+    if (!s || s->unread || mentions_relate(&c->catalog, s) || !i->spec || i->run_ms ||
+        i->given_up || i->renews || i->flap.damped || !ulid_is_zero(&i->data) ||
+        i->spec->partition != PARTITION_AVAILABLE || hold_ties(i->spec) ||
+        spec_uses(i->spec, "endpoint") || (i->spec->files_n && spec_uses(i->spec, "slot")))
+        return false;
+    if (i->phase == PHASE_IDLE)
+        return i->state != INSTANCE_STATE_PENDING;
+    return runs && i->phase != PHASE_ENDING && i->rebind == REBIND_NONE &&
+           ulid_equal(&i->spec_id, &s->row.spec) && i->restart_stamp == s->row.restart_stamp;
+}
+
+static void encode(struct buf *out, const struct context *c, const struct local *i)
+{
+    struct bytes given = rebind_given(c, i), told = rebind_told(c, i);
+    struct instance_row row = {
+        .service = i->service,
+        .slot = slot_bytes(&i->slot),
+        .spec = i->spec_id,
+        .state = i->state,
+        .addr = told,
+        .bound = bytes_equal(given, told) ? (struct bytes){0} : given,
+        .ports = i->ports,
+        .ports_n = i->ports_n,
+        .pid = i->pid,
+        .started_ms = i->started_ms,
+        .restarts = i->restarts,
+        .ends = i->ends,
+        .epoch = i->epoch,
+        .values_hash = i->values_hash,
+        .restart_stamp = i->restart_stamp,
+        .reason = buf_bytes(&i->reason),
+        .exit_status = i->exit_status,
+        .waits = i->waits,
+        .waits_n = i->waits_n,
+        .given_up = i->given_up || i->renews,
+        .renews = i->renews,
+        .young = i->state == INSTANCE_STATE_RUNNING && !i->lasted,
+        .fails = i->state == INSTANCE_STATE_STARTING ? i->fails : 0,
+        .flaps = flap_flaps(&i->flap),
+        .yields = i->yield.shown,
+        .impossible = i->impossible,
+        .done = i->done,
+        .run_ms = i->run_ms,
+        .attempt = i->run_attempt,
+        .ended_ms = i->ended_ms,
+        .devices = i->devices,
+        .data = i->data,
+        .fence = i->lease.fence,
+        .awaits = i->lease.awaits,
+        .unreached = i->unreached,
+        .network = i->network,
+    };
+
+    instance_row_encode(out, &row);
+}
+
+void local_write(struct context *c, struct turn *t, const struct local *i)
+{
+    struct buf key = {0}, value = {0};
+
+    instance_key_put(&key, &c->self, &i->id);
+    encode(&value, c, i);
+    (void)context_put(c, t, TABLE_ID_INSTANCE, buf_bytes(&key), buf_bytes(&value), /* major= */ 0);
+    buf_deinit(&key);
+    buf_deinit(&value);
+    app_token_follow(c, t, i);
+}
+
+void local_delete_row(struct context *c, struct turn *t, const struct local *i)
+{
+    struct buf key = {0};
+
+    instance_key_put(&key, &c->self, &i->id);
+    (void)context_delete(c, t, TABLE_ID_INSTANCE, buf_bytes(&key), /* major= */ 0);
+    buf_deinit(&key);
+}
+
+static void intent_name(struct buf *out, const struct ulid *id)
+{
+    buf_str(out, INTENT);
+    buf_str(out, ulid_text(id).s);
+}
+
+void local_intend(struct turn *t, const struct local *i)
+{
+    struct buf name = {0};
+
+    intent_name(&name, &i->id);
+    state_put_local(t->state, buf_bytes(&name), ulid_bytes(&i->service));
+    buf_deinit(&name);
+}
+
+void local_intend_no_more(struct turn *t, const struct local *i)
+{
+    struct buf name = {0};
+
+    intent_name(&name, &i->id);
+    state_put_local(t->state, buf_bytes(&name), (struct bytes){0});
+    buf_deinit(&name);
+}
+
+bool local_intent(struct bytes name, struct ulid *ret_instance)
+{
+    struct bytes prefix = bytes_str(INTENT);
+
+    return name.len > prefix.len && bytes_equal(bytes_of(name.data, prefix.len), prefix) &&
+           ulid_parse(ret_instance, bytes_of(name.data + prefix.len, name.len - prefix.len)) == 0;
+}

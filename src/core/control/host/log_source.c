@@ -1,0 +1,57 @@
+#include "core/control/host/log_source.h"
+
+#include "core/control/catalog/service_status.h"
+#include "core/control/host/local.h"
+#include "core/state/hash.h"
+
+static const struct service *known_service(const struct context *c, const struct local *i)
+{
+    const struct service *s = catalog_get(&c->catalog, &i->service);
+
+    return s && s->known ? s : NULL;
+}
+
+/* Without its slot, and borrowed from the catalog. */
+static struct run_source source_of(const struct context *c, const struct local *i)
+{
+    const struct service *s = known_service(c, i);
+    const struct service_spec *spec = s ? service_spec(&c->catalog, s) : NULL;
+
+    return (struct run_source){.service = s ? s->row.name : i->spec->name,
+                               .service_id = i->service,
+                               .stack = i->spec->stack.name,
+                               .logs = (spec ? spec : i->spec)->logs};
+}
+
+static uint64_t source_hash(const struct run_source *source)
+{
+    const uint64_t policy[] = {source->logs.size_bytes, (uint64_t)source->logs.age_us,
+                               source->logs.local};
+
+    return hash64_pair(source->service, bytes_of(policy, sizeof(policy)));
+}
+
+void log_source_begin(const struct context *c, struct local *i)
+{
+    struct run_source source = source_of(c, i);
+
+    i->source_hash = source_hash(&source);
+    source.service = arena_bytes(&i->run_mem, source.service);
+    source.stack = arena_bytes(&i->run_mem, source.stack);
+    source.slot = i->run.slot;
+    i->run.source = source;
+}
+
+void log_source_settle(const struct context *c, struct turn *t, struct local *i)
+{
+    struct run_source source = source_of(c, i);
+    struct buf slot = {0};
+
+    if (!known_service(c, i) || i->source_hash == source_hash(&source))
+        return;
+    i->source_hash = source_hash(&source);
+    slot_print(&slot, &i->slot);
+    source.slot = buf_bytes(&slot);
+    effects_add(t->out, &(struct effect){.kind = EFFECT_LOG_SOURCE, .log_source = {i->id, source}});
+    buf_deinit(&slot);
+}

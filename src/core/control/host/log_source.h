@@ -1,0 +1,16 @@
+#ifndef KITH_CONTROL_HOST_LOG_SOURCE_H
+#define KITH_CONTROL_HOST_LOG_SOURCE_H
+/*
+ * Labels an instance's output with its service and retention. The label stays with the files, so the output can be
+ * found and expired after the cluster has forgotten the instance. A change applies without a restart.
+ */
+#include "core/control/common/context.h"
+
+struct local;
+
+/* Fills in i->run.source for a start, after launch_resolve(). */
+void log_source_begin(const struct context *c, struct local *i);
+/* For an instance that runs. */
+void log_source_settle(const struct context *c, struct turn *t, struct local *i);
+
+#endif

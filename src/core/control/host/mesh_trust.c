@@ -1,0 +1,163 @@
+#include "core/control/host/mesh_trust.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+void mesh_trust_deinit(struct mesh_trust *m)
+{
+    keys_wipe(&m->identity, sizeof(m->identity));
+    keys_wipe(&m->authority, sizeof(m->authority));
+    arena_deinit(&m->mem);
+}
+
+void mesh_trust_start(struct mesh_trust *m, const struct event_start *start)
+{
+    m->keys = !start->insecure;
+    m->identity.public_key = start->sign_public;
+    memcpy(m->identity.secret, start->sign_secret, sizeof(m->identity.secret));
+}
+
+bool mesh_trust_row(struct mesh_trust *m, const struct row *row)
+{
+    if (row->table == TABLE_ID_MESH_AUTHORITY || row->table == TABLE_ID_ADMISSION ||
+        row->table == TABLE_ID_MEMBER || row->table == TABLE_ID_VERDICT)
+        m->changed = true;
+    return m->told && row->table == TABLE_ID_MESH_AUTHORITY;
+}
+
+/* ---- its own ---- */
+
+static void derive(struct mesh_trust *m, const struct context *c, const struct turn *t)
+{
+    struct key32 seed;
+
+    memcpy(seed.b, m->identity.secret, sizeof(seed.b)); /* keys.h: what the secret begins with */
+    mesh_authority_derive(&m->authority, &c->self, &seed);
+    mesh_authority_tell(&m->own, &m->authority, &t->post->cluster, &m->identity, &m->mem);
+    keys_wipe(&seed, sizeof(seed));
+    m->known = true;
+}
+
+static void say(struct mesh_trust *m, struct context *c, struct turn *t, bool shut)
+{
+    struct buf value = {0};
+
+    m->own.shut = shut;
+    mesh_authority_row_encode(&value, &m->own);
+    (void)context_put(c, t, TABLE_ID_MESH_AUTHORITY, ulid_bytes(&c->self), buf_bytes(&value),
+                      /* major= */ 0);
+    buf_deinit(&value);
+}
+
+/* ---- others' ---- */
+
+static bool is_member(const struct context *c, const struct ulid *node)
+{
+    const struct member *m = members_get(c->catalog.members, node);
+
+    return m && m->row && !m->forgotten && m->state != MEMBER_STATE_LEFT;
+}
+
+static int by_node(const void *a, const void *b)
+{
+    const struct mesh_peer *x = a, *y = b;
+    int r = ulid_compare(&x->node, &y->node);
+
+    return r ? r : key32_compare(&x->identity, &y->identity);
+}
+
+/* The members and the keys that they were admitted with, in order. */
+static struct mesh_peer *admitted(const struct context *c, const struct turn *t, uint32_t *ret_n,
+                                  struct arena *mem)
+{
+    struct row row = {0};
+    uint32_t n = 0, most = 0;
+
+    while (state_walk(t->state, TABLE_ID_ADMISSION, &row))
+        most++;
+    struct mesh_peer *all = arena_array(mem, most, sizeof(*all));
+
+    for (row = (struct row){0}; state_walk(t->state, TABLE_ID_ADMISSION, &row);) {
+        struct admission_row ad;
+        struct wire_error err;
+
+        if (admission_row_decode(&ad, row.value, mem, &err) == 0 &&
+            ad.kind == PRINCIPAL_KIND_NODE && !ad.revoked && is_member(c, &ad.id))
+            all[n++] = (struct mesh_peer){.node = ad.id, .identity = ad.key};
+    }
+    if (n > 1)
+        qsort(all, n, sizeof(*all), by_node);
+    *ret_n = n;
+    return all;
+}
+
+/* With two keys for one node nobody can tell which is its: then none counts. */
+static bool is_alone(const struct mesh_peer *all, uint32_t n, uint32_t k)
+{
+    return (k == 0 || !ulid_equal(&all[k - 1].node, &all[k].node)) &&
+           (k + 1 == n || !ulid_equal(&all[k + 1].node, &all[k].node));
+}
+
+static void tell(const struct mesh_trust *m, const struct context *c, struct turn *t, bool is_new)
+{
+    struct effect effect = {.kind = EFFECT_MESH_TRUST};
+    struct arena mem = {0};
+    uint32_t n, kept = 0;
+    struct mesh_peer *all = admitted(c, t, &n, &mem), *peers = arena_array(&mem, n, sizeof(*peers));
+
+    for (uint32_t k = 0; k < n; k++) {
+        const struct row *row =
+            state_get(t->state, TABLE_ID_MESH_AUTHORITY, ulid_bytes(&all[k].node));
+        struct wire_error err;
+
+        if (!is_alone(all, n, k))
+            continue;
+        peers[kept] = all[k];
+        if (ulid_equal(&all[k].node, &c->self))
+            peers[kept++].authority = m->own;
+        else if (row &&
+                 mesh_authority_row_decode(&peers[kept].authority, row->value, &mem, &err) == 0)
+            kept++;
+    }
+    effect.mesh_trust = (struct effect_mesh_trust){
+        .cluster = t->post->cluster,
+        .self = c->self,
+        .secret = m->authority.seed,
+        .bind = bytes_str(c->host.bind),
+        .here = hostaddr_here(&c->host),
+        .peers = peers,
+        .peers_n = kept,
+        .notice_ms = is_new && kept > 1 ? MESH_TRUST_NOTICE_MS : 0,
+    };
+    effects_add(t->out, &effect);
+    arena_deinit(&mem);
+}
+
+void mesh_trust_follow(struct mesh_trust *m, struct context *c, struct turn *t, bool used,
+                       enum mesh_trust_works works)
+{
+    if (!m->keys || !used || members_feature(c->catalog.members) < FEATURE_MESH) {
+        m->told = false;
+        return;
+    }
+    if (!m->known)
+        derive(m, c, t);
+    bool is_new = !state_get(t->state, TABLE_ID_MESH_AUTHORITY, ulid_bytes(&c->self));
+
+    if (works == MESH_TRUST_WORKS)
+        say(m, c, t, /* shut= */ false);
+    else if (works == MESH_TRUST_SHUT || is_new || m->failed >= MESH_TRUST_TIMEOUT)
+        say(m, c, t, /* shut= */ true);
+    if (m->told && !m->changed)
+        return;
+    tell(m, c, t, is_new && !m->told);
+    m->changed = false;
+    m->told = true;
+}
+
+void mesh_trust_look(struct mesh_trust *m, struct context *c, struct turn *t, bool used,
+                     enum mesh_trust_works works)
+{
+    m->failed = used && works == MESH_TRUST_FAILS ? m->failed + 1 : 0;
+    mesh_trust_follow(m, c, t, used, works);
+}

@@ -1,0 +1,96 @@
+#include "core/control/host/mesh_use.h"
+
+#include "core/control/common/context.h"
+#include "core/control/endpoints/endpoint_set.h"
+#include "core/control/endpoints/lookups_mesh.h"
+#include "core/control/network/network.h"
+
+#include <string.h>
+
+static bool any_is_meshed(const struct catalog *c, const struct bytes *names, uint32_t n)
+{
+    for (uint32_t k = 0; k < n; k++) {
+        const struct service *s = catalog_find(c, names[k]);
+        const struct service_spec *spec = s ? service_spec(c, s) : NULL;
+
+        if (spec && spec->mesh.kind != MESH_KIND_NONE)
+            return true;
+    }
+    return false;
+}
+
+static bool is_used(const struct context *c, const struct locals *locals)
+{
+    struct local *i;
+
+    TREE_FOREACH_FROM(i, local_tree, locals_first(locals))
+    {
+        if (i->spec && (i->phase != PHASE_IDLE || i->state == INSTANCE_STATE_PENDING) &&
+            (i->spec->mesh.kind != MESH_KIND_NONE || spec_uses(i->spec, "mesh") ||
+             any_is_meshed(&c->catalog, i->spec->needs, i->spec->needs_n) ||
+             any_is_meshed(&c->catalog, i->spec->wants, i->spec->wants_n)))
+            return true;
+    }
+    return false;
+}
+
+void mesh_use_look(struct endpoint_set *ep, const struct context *c, const struct locals *locals,
+                   kith_time now_us)
+{
+    struct lookups *l = &ep->lookups;
+    struct bytes name = mesh_addresses_next(c->mesh, (struct bytes){0});
+
+    bool relays = ep->relayed.carries;
+
+    lookups_close_mesh(l, &c->catalog);
+
+    if (!name.len && !relays) /* no service has an address */
+        return;
+    bool used = l->ingress || relays || c->network->uses_mesh || is_used(c, locals);
+
+    if (used)
+        l->mesh_us = now_us;
+    if (used == l->mesh_used || (!used && now_us < l->mesh_us + MESH_UNUSED))
+        return;
+    l->mesh_used = used;
+    for (; name.len; name = mesh_addresses_next(c->mesh, name))
+        if (!memchr(name.data, MESH_CALLED_BY, name.len))
+            lookup_changes_service(&l->changes, name);
+    relayed_touch(ep, c);
+}
+
+/* The first of these that is in the mesh, and is not reached yet at the address that this one is given. */
+static struct bytes silent(const struct context *c, struct bytes caller, const struct bytes *names,
+                           uint32_t n)
+{
+    for (uint32_t k = 0; k < n; k++) {
+        const struct service *s = catalog_find(&c->catalog, names[k]);
+        const struct service_spec *spec = s ? service_spec(&c->catalog, s) : NULL;
+
+        if (!spec || spec->mesh.kind == MESH_KIND_NONE)
+            continue;
+        (void)mesh_number_for(c->mesh, spec, caller);
+        if (!mesh_answers(c->mesh, names[k]))
+            return names[k];
+    }
+    return (struct bytes){0};
+}
+
+bool mesh_use_awaits(struct context *c, struct turn *t, struct local *i, kith_time *at_us)
+{
+    struct bytes name = silent(c, i->spec->name, i->spec->needs, i->spec->needs_n);
+
+    if (!name.len)
+        name = silent(c, i->spec->name, i->spec->wants, i->spec->wants_n);
+    if (!name.len)
+        return false;
+    if (!i->mesh_us)
+        i->mesh_us = t->now_us + MESH_TIMEOUT;
+    if (t->now_us >= i->mesh_us)
+        return false;
+    *at_us = kith_time_min(*at_us, i->mesh_us);
+    c->mesh_asked = true;
+    local_say(i, "waits until the mesh of its host routes to " BYTES_FMT, BYTES_ARG(name));
+    local_write(c, t, i);
+    return true;
+}

@@ -1,0 +1,24 @@
+#ifndef KITH_CONTROL_MESH_USE_H
+#define KITH_CONTROL_MESH_USE_H
+/*
+ * Whether this host uses the mesh: it has an instance that uses ${mesh.SERVICE}, that needs or wants a service with
+ * `mesh:` (which it may look up in DNS), or that belongs to such a service. Only then does the daemon receive the mesh
+ * configuration and run HAProxy. HAProxy stops after MESH_UNUSED without use.
+ */
+#include "core/control/host/local.h"
+
+#define MESH_UNUSED (60 * KITH_SEC)
+
+/* What starts waits so long at most for the addresses that it is given. */
+#define MESH_TIMEOUT (5 * KITH_SEC)
+
+struct endpoint_set;
+
+/* Once a second, and when something is about to start. */
+void mesh_use_look(struct endpoint_set *ep, const struct context *c, const struct locals *locals,
+                   kith_time now_us);
+
+/* It would be refused connections: nobody listens yet at the address of a service that it needs or wants. */
+bool mesh_use_awaits(struct context *c, struct turn *t, struct local *i, kith_time *at_us);
+
+#endif

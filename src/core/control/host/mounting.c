@@ -1,0 +1,313 @@
+#include "core/control/host/mounting.h"
+
+#include "core/control/catalog/snapshot_rows.h"
+#include "core/control/common/context.h"
+#include "core/control/host/fencing.h"
+#include "core/control/host/lifecycle.h"
+#include "core/control/placement/hold.h"
+
+#include <string.h>
+
+struct bytes mounting_stored_key(const struct ulid *node, struct bytes what, struct arena *mem)
+{
+    uint8_t *key = arena_alloc(mem, sizeof(node->b) + what.len);
+
+    memcpy(key, node->b, sizeof(node->b));
+    if (what.len)
+        memcpy(key + sizeof(node->b), what.data, what.len);
+    return bytes_of(key, sizeof(node->b) + what.len);
+}
+
+static bool has_blob(const struct context *c, const struct turn *t, struct bytes digest)
+{
+    struct arena mem = {0};
+    bool has =
+        state_get(t->state, TABLE_ID_STORED, mounting_stored_key(&c->self, digest, &mem)) != NULL;
+
+    arena_deinit(&mem);
+    return has;
+}
+
+static const struct mount_spec *missing_content(const struct context *c, const struct turn *t,
+                                                const struct service_spec *spec)
+{
+    for (uint32_t k = 0; k < spec->container.mounts_n; k++) {
+        const struct mount_spec *m = &spec->container.mounts[k];
+
+        if (m->kind == MOUNT_KIND_CONTENT && !has_blob(c, t, m->content))
+            return m;
+    }
+    return NULL;
+}
+
+bool mounting_is_used(const struct locals *locals, struct bytes name)
+{
+    struct local *i;
+
+    TREE_FOREACH_FROM(i, local_tree, locals_first(locals))
+    {
+        if (i->phase != PHASE_IDLE && spec_mounts_volume(i->spec, name))
+            return true;
+    }
+    return false;
+}
+
+static bool has_run(const struct locals *locals, const struct context *c, const struct ulid *move)
+{
+    struct local *i;
+
+    TREE_FOREACH_FROM(i, local_tree, locals_first(locals))
+    {
+        VOLUME_USES_FOREACH (m, &c->catalog.volumes,
+                             i->run_ms && i->phase != PHASE_IDLE ? i->spec : NULL) {
+            const struct volume *v = volumes_find(&c->catalog.volumes, m->volume);
+
+            if (v && ulid_equal(&v->move, move))
+                return true;
+        }
+    }
+    return false;
+}
+
+static bool is_frozen(const struct locals *locals, const struct context *c, const struct local *i,
+                      const struct volume *v)
+{
+    if (v->state != VOLUME_STATE_STOPPING)
+        return v->state == VOLUME_STATE_STOPPED;
+    return (i->run_ms && i->phase == PHASE_IDLE) || !has_run(locals, c, &v->move);
+}
+
+bool mounting_is_locked(const struct context *c, const struct data_lock *lock,
+                        const struct local *i)
+{
+    if (lock->has_directory && ulid_equal(&i->service, &lock->service) &&
+        slot_compare(&i->slot, &lock->slot) == 0)
+        return true;
+    VOLUME_USES_FOREACH (m, &c->catalog.volumes,
+                         lock->mode != DATA_LOCK_NONE || lock->volumes_n ? i->spec : NULL) {
+        const struct volume *v = volumes_find(&c->catalog.volumes, m->volume);
+
+        if (v && volume_is_pooled(v) && ulid_equal(&v->pool.set, &lock->set))
+            return true;
+        for (uint32_t k = 0; v && k < lock->volumes_n; k++) {
+            if (ulid_equal(&v->id, &lock->volumes[k]) &&
+                (!m->read_only || lock->mode == DATA_LOCK_REPLACE))
+                return true;
+        }
+    }
+    return false;
+}
+
+/* A volume that has been removed, and is still to be deleted here, may be in the place of its data directory. */
+static bool loses_directory(const struct context *c, const struct service_spec *spec)
+{
+    const struct volumes *all = &c->catalog.volumes;
+
+    for (uint32_t k = 0; k < all->count; k++) {
+        const struct volume *v = &all->items[k];
+
+        if (v->state == VOLUME_STATE_REMOVING && volume_is_directory(v->name) &&
+            spec_mounts_volume(spec, v->name) && volume_is_left_on(v, &c->self))
+            return true;
+    }
+    return false;
+}
+
+const char *mounting_forbids(const struct locals *locals, const struct context *c,
+                             const struct turn *t, const struct local *i)
+{
+    if (c->data_lock.mode == DATA_LOCK_REPLACE && mounting_is_locked(c, &c->data_lock, i))
+        return "its data is being restored";
+    if (loses_directory(c, i->spec))
+        return "its data directory was removed";
+    VOLUME_USES_FOREACH (m, &c->catalog.volumes, i->spec) {
+        const struct volume *v = volumes_find(&c->catalog.volumes, m->volume);
+
+        if (!v)
+            return "its volume was removed";
+        if (!ulid_equal(&v->home, &c->self))
+            return "its volume is on another host";
+        if (is_frozen(locals, c, i, v))
+            return "its volume moves to another host";
+        if (v->state == VOLUME_STATE_SWITCHING)
+            return "its volume moves into or out of the pool";
+        if (fencing_forbids(c, t, v))
+            return "its host's lease has expired: a majority of the voters must renew it";
+    }
+    return NULL;
+}
+
+/* The deletion waits until nothing uses a volume of its name. */
+static bool has_predecessor(const struct context *c, struct bytes name)
+{
+    const struct volumes *all = &c->catalog.volumes;
+
+    for (uint32_t k = 0; k < all->count; k++) {
+        const struct volume *v = &all->items[k];
+
+        if (v->state == VOLUME_STATE_REMOVING && ulid_equal(&v->home, &c->self) &&
+            volume_is_left_on(v, &c->self) && bytes_equal(v->name, name))
+            return true;
+    }
+    return false;
+}
+
+static bool is_usable(const struct context *c, const struct volume *v)
+{
+    return v && ulid_equal(&v->home, &c->self) && !has_predecessor(c, v->name) &&
+           (v->state == VOLUME_STATE_READY || v->state == VOLUME_STATE_COPYING ||
+            v->state == VOLUME_STATE_STARTING || v->state == VOLUME_STATE_CONVERTING);
+}
+
+/* The volumes of a group are converted together, so all of them wait for the next attempt. */
+static bool has_conversion_failed(const struct context *c, const struct volume *v)
+{
+    struct arena mem = {0};
+    struct volume_group group = volumes_group(&c->catalog, v->name, &mem);
+    bool failed = v->conversion_failed;
+
+    for (uint32_t k = 0; k < group.names_n; k++) {
+        const struct volume *other = volumes_find(&c->catalog.volumes, group.names[k]);
+
+        failed |= other && other->conversion_failed;
+    }
+    arena_deinit(&mem);
+    return failed;
+}
+
+/* A database that is stopped while it initialises may never start again, so the conversion comes first. */
+static const char *pool_awaits(const struct context *c, const struct turn *t, const struct local *i,
+                               const struct volume *v)
+{
+    if (i->spec->copies && !volume_is_pooled(v) && !volume_is_moving(v) &&
+        !has_conversion_failed(c, v))
+        return " to move into the pool";
+    return fencing_awaits(c, t, v);
+}
+
+bool mounting_is_ready(const struct context *c, const struct turn *t,
+                       const struct service_spec *spec)
+{
+    VOLUME_USES_FOREACH (m, &c->catalog.volumes, spec) {
+        if (!is_usable(c, volumes_find(&c->catalog.volumes, m->volume)))
+            return false;
+    }
+    return !missing_content(c, t, spec);
+}
+
+/* Its slot's own data are here, and have to follow its volumes first (handing.h). */
+static bool has_slot_data(const struct context *c, const struct local *i)
+{
+    const struct placement *p = local_named(c, i);
+    struct holding data = hold_of(&c->catalog, p);
+
+    return p && !i->run_ms && hold_counts(i->spec) && ulid_equal(&data.node, &c->self);
+}
+
+static void say_wait(const struct context *c, struct local *i, const struct mount_spec *m,
+                     const struct volume *v)
+{
+    if (!v && m->must_exist)
+        local_say(i,
+                  "waits for the volume " BYTES_FMT
+                  ", which does not exist: `kith volume create` makes it",
+                  BYTES_ARG(m->volume));
+    else if (!v)
+        local_say(i, "waits until a majority of the voters has created the volume " BYTES_FMT,
+                  BYTES_ARG(m->volume));
+    else
+        local_say(i, "waits for the volume " BYTES_FMT ", which is %s on " BYTES_FMT "%s" BYTES_FMT,
+                  BYTES_ARG(m->volume), volume_state_name(v->state),
+                  BYTES_ARG(node_called(&c->catalog, &v->home)), v->note.len ? ": " : "",
+                  BYTES_ARG(v->note));
+}
+
+static bool awaits_snapshot(struct context *c, struct turn *t, struct local *i)
+{
+    const struct volume *v = snapshot_volume_of(&c->catalog, i->spec);
+    const struct service *s = catalog_get(&c->catalog, &i->service);
+    struct arena mem = {0};
+    const char *why = v && s ? snapshot_awaits(t->state, v, s, &mem) : NULL;
+
+    if (why) {
+        local_say(i, "waits for the volume " BYTES_FMT "%s", BYTES_ARG(v->name), why);
+        local_write(c, t, i);
+    }
+    arena_deinit(&mem);
+    return why != NULL;
+}
+
+/* New data begin in the pool, for the reason that pool_awaits() has. Existing ones are converted while it runs. */
+static bool awaits_directory(struct context *c, struct turn *t, struct local *i)
+{
+    bool unlisted = spec_pools_directory(i->spec) && slot_number(&i->slot) == 0 &&
+                    !volumes_directory_of(&c->catalog.volumes, i->spec);
+    struct holding data = hold_of(&c->catalog, unlisted ? local_named(c, i) : NULL);
+
+    if (loses_directory(c, i->spec))
+        local_say(i, "waits until its previous data directory is deleted");
+    else if (unlisted && ulid_is_zero(&data.node))
+        local_say(i, "waits until a majority of the voters has made its data directory a volume");
+    else
+        return false;
+    local_write(c, t, i);
+    return true;
+}
+
+bool mounting_awaits(struct locals *locals, struct context *c, struct turn *t, struct local *i)
+{
+    const struct volume *anchor = volumes_anchor(&c->catalog, i->spec);
+    const struct mount_spec *content = missing_content(c, t, i->spec);
+
+    if (anchor && !ulid_equal(&anchor->home, &c->self) && !has_slot_data(c, i)) {
+        local_say(i, "the volume " BYTES_FMT " is on " BYTES_FMT, BYTES_ARG(anchor->name),
+                  BYTES_ARG(node_called(&c->catalog, &anchor->home)));
+        lifecycle_rest(locals, c, t, i, INSTANCE_STATE_REFUSED);
+        return true;
+    }
+    if (mounting_is_locked(c, &c->data_lock, i)) {
+        local_say(i, "waits for a backup or a restore of its data");
+        local_write(c, t, i);
+        return true;
+    }
+    VOLUME_USES_FOREACH (m, &c->catalog.volumes, i->spec) {
+        const struct volume *v = volumes_find(&c->catalog.volumes, m->volume);
+        bool deferred = v && ulid_equal(&v->home, &c->self) && v->state == VOLUME_STATE_STOPPING &&
+                        !is_frozen(locals, c, i, v);
+        const char *pool = deferred || is_usable(c, v) ? pool_awaits(c, t, i, v) : NULL;
+
+        if (pool)
+            local_say(i, "waits for the volume " BYTES_FMT "%s", BYTES_ARG(m->volume), pool);
+        else if (deferred || is_usable(c, v))
+            continue;
+        else
+            say_wait(c, i, m, v);
+        local_write(c, t, i);
+        return true;
+    }
+    if (content) {
+        local_say(i,
+                  "waits for the files of " BYTES_FMT
+                  " from another host; if none has them, deploy again",
+                  BYTES_ARG(content->at));
+        local_write(c, t, i);
+    }
+    return content != NULL || awaits_directory(c, t, i) || awaits_snapshot(c, t, i);
+}
+
+void mounting_resolve(const struct context *c, struct local *i)
+{
+    struct container_spec *container = &i->run.container;
+    struct mount_spec *mounts = arena_array(&i->run_mem, container->mounts_n, sizeof(*mounts));
+
+    for (uint32_t k = 0; k < container->mounts_n; k++) {
+        mounts[k] = container->mounts[k];
+        if (mounts[k].kind != MOUNT_KIND_VOLUME)
+            continue;
+        const struct volume *v = volumes_find(&c->catalog.volumes, mounts[k].volume);
+
+        mounts[k].volume =
+            v ? arena_bytes(&i->run_mem, bytes_str(ulid_text(&v->id).s)) : (struct bytes){0};
+    }
+    container->mounts = mounts;
+}

@@ -1,0 +1,95 @@
+#include "core/control/host/preflight.h"
+
+#include "core/control/common/context.h"
+#include "core/control/network/network.h"
+#include "core/control/secrets/sealing.h"
+#include "core/control/services/own_users.h"
+#include "core/network/ruleset.h"
+
+/* A host without cgroup2 or BPF refuses it. */
+static bool needs_mark(const struct context *c, const struct service_spec *spec)
+{
+    return spec->network.confined && c->network->active;
+}
+
+uint64_t preflight_ask(struct context *c, struct turn *t, const struct service_spec *spec)
+{
+    struct buf encoded = {0};
+    struct bytes login = {0};
+
+    if (spec && spec->container.login.len)
+        (void)sealing_open(&login, c, t->state, spec->container.login, &t->out->mem);
+    if (spec)
+        run_intent_encode(
+            &encoded,
+            &(struct run_intent){.argv = spec->argv,
+                                 .argv_n = spec->argv_n ? 1 : 0,
+                                 .user = own_users_text(spec, &t->out->mem),
+                                 .container = spec->container,
+                                 .login = login,
+                                 .artifact = spec->artifact,
+                                 .network.mark = spec->network.confined ? RULESET_CONFINED : 0,
+                                 .network.mark_required = needs_mark(c, spec)});
+    effects_add(t->out, &(struct effect){.kind = EFFECT_MOVE_DATA,
+                                         .wait = state_unstored(t->state),
+                                         .move_data = {.number = ++c->transfers,
+                                                       .pass = DATA_PASS_PROBE,
+                                                       .service = bytes_str("probe"),
+                                                       .slot = bytes_str("0"),
+                                                       .user = bytes_str("root"),
+                                                       .probe = buf_bytes(&encoded)}});
+    buf_deinit(&encoded);
+    return c->transfers;
+}
+
+static bool must_pass(const struct service_spec *next)
+{
+    return next->stack.name.len || spec_has_volumes(next);
+}
+
+static bool has_other_image(const struct service_spec *is, const struct service_spec *next)
+{
+    return next->container.image.len &&
+           (!bytes_equal(is->container.image, next->container.image) ||
+            !bytes_equal(is->container.digest, next->container.digest) ||
+            !bytes_equal(is->container.login, next->container.login));
+}
+
+bool preflight_allows(struct context *c, struct turn *t, struct local *i, const struct service *s,
+                      kith_time *at_us)
+{
+    const struct service_spec *next = service_spec(&c->catalog, s);
+    struct probed *p = &i->probed;
+
+    if (i->state != INSTANCE_STATE_RUNNING || ulid_equal(&i->spec_id, &s->row.spec) ||
+        (!must_pass(next) && !has_other_image(i->spec, next) && !needs_mark(c, next)))
+        return true;
+    if (!ulid_equal(&p->version, &s->row.spec))
+        *p = (struct probed){.version = s->row.spec, .strict = must_pass(next)};
+    if (!p->passed && !p->number && t->now_us >= p->retry_us)
+        p->number = preflight_ask(c, t, next);
+    if (!p->passed && !p->number)
+        *at_us = kith_time_min(*at_us, p->retry_us);
+    return p->passed;
+}
+
+void preflight_answered(struct locals *locals, struct context *c, struct turn *t,
+                        const struct event_data_moved *e)
+{
+    struct local *i;
+
+    TREE_FOREACH_FROM(i, local_tree, locals_first(locals))
+    {
+        if (i->probed.number != e->number)
+            continue;
+        i->probed.number = 0;
+        /* Other services count on a version that can start nowhere to fail, and be rolled back. */
+        i->probed.passed = !e->why.len || (!i->probed.strict && !e->by_host);
+        i->probed.retry_us = t->now_us + PREFLIGHT_RETRY;
+        if (!i->probed.passed) {
+            local_say(i, PREFLIGHT_FAILED_FORMAT BYTES_FMT, ulid_text(&i->probed.version).s,
+                      BYTES_ARG(e->why));
+            local_write(c, t, i);
+        }
+    }
+}

@@ -1,0 +1,121 @@
+#include "core/control/host/rendering.h"
+
+#include "core/control/host/launch.h"
+#include "core/control/host/rebind.h"
+#include "core/control/network/attachment.h"
+#include "core/control/network/network.h"
+#include "core/network/network_names.h"
+
+#define HOSTS_FILE   "/etc/hosts"
+#define HOST_GATEWAY "host-gateway" /* as with Docker: the address of the container's host */
+
+/* A container knows the names that its specification gives it by this file, unless it brings one of its own. */
+static bool has_hosts(const struct service_spec *spec)
+{
+    bool has = spec->container.image.len > 0;
+
+    for (uint32_t k = 0; k < spec->files_n; k++)
+        has = has && !bytes_equal_str(spec->files[k].path, HOSTS_FILE);
+    return has;
+}
+
+/* Programs look up their own host name, to bind its address or to announce it. */
+static void print_own_name(struct buf *out, const struct context *c, const struct local *i,
+                           struct arena *mem)
+{
+    const struct container_spec *container = &i->run.container;
+    struct bytes name = attachment_name(
+        container->hostname.len ? container->hostname : bytes_str(c->host.name), mem);
+    struct bytes domain = attachment_name(container->domainname, mem);
+
+    if (!name.len)
+        return;
+    buf_printf(out, BYTES_FMT " ",
+               BYTES_ARG(i->network.address || i->spec->network.mode == NETWORK_MODE_NONE
+                             ? rebind_given(c, i)
+                             : hostaddr_here(&c->host)));
+    if (domain.len)
+        buf_printf(out, BYTES_FMT "." BYTES_FMT " ", BYTES_ARG(name), BYTES_ARG(domain));
+    buf_printf(out, BYTES_FMT "\n", BYTES_ARG(name));
+}
+
+static uint64_t names_hash(const struct context *c, const struct local *i)
+{
+    return i->network.address ? c->network->names_hash : 0;
+}
+
+/* It has the names of the private networks too, because DNS does not outlive kithd. */
+static struct file_spec hosts_file(const struct context *c, const struct local *i,
+                                   const struct values *v, struct arena *mem)
+{
+    const struct container_spec *container = &i->spec->container;
+    const struct plan_container *planned =
+        network_names_container(&c->network->plan, i->network.address);
+    struct buf text = {0};
+
+    buf_str(&text, "127.0.0.1 localhost\n::1 localhost ip6-localhost\n");
+    print_own_name(&text, c, i, mem);
+    for (uint32_t k = 0; k < container->hosts_n; k++)
+        hosts_text_add(&text, FILE_SPEC_TEXT_MAX, container->hosts[k].key,
+                       bytes_equal_str(container->hosts[k].value, HOST_GATEWAY)
+                           ? hostaddr_here(&c->host)
+                           : values_resolve(v, container->hosts[k].value, mem));
+    if (planned)
+        network_names_write_hosts(&text, &c->network->plan, planned, FILE_SPEC_TEXT_MAX);
+    struct file_spec file = {.path = bytes_str(HOSTS_FILE),
+                             .text = arena_bytes(mem, buf_bytes(&text))};
+
+    buf_deinit(&text);
+    return file;
+}
+
+/* All files as they are to be now. */
+static const struct file_spec *resolve(const struct context *c, const struct local *i,
+                                       uint32_t *ret_n, struct arena *mem)
+{
+    const struct service_spec *spec = i->spec;
+    struct file_spec *files = arena_array(mem, spec->files_n + 1, sizeof(*files));
+    struct values v = launch_values(c, i);
+
+    for (uint32_t k = 0; k < spec->files_n; k++) {
+        files[k] = spec->files[k];
+        files[k].text = values_resolve(&v, spec->files[k].text, mem);
+        files[k].command = launch_hook(&v, &spec->files[k].command, mem);
+    }
+    *ret_n = spec->files_n;
+    if (has_hosts(spec))
+        files[(*ret_n)++] = hosts_file(c, i, &v, mem);
+    return files;
+}
+
+void rendering_begin(const struct context *c, struct local *i, struct arena *mem)
+{
+    i->run.files = resolve(c, i, &i->run.files_n, mem);
+    i->files_hash = values_of_files(&c->catalog, i->spec);
+    i->names_hash = names_hash(c, i);
+    i->files_told = true;
+}
+
+void rendering_settle(struct context *c, struct turn *t, struct local *i, kith_time *at_us)
+{
+    struct arena mem = {0};
+    struct effect files = {.kind = EFFECT_FILES, .files = {.instance = i->id}};
+
+    if (!i->spec->files_n && !has_hosts(i->spec))
+        return;
+    uint64_t hash = values_of_files(&c->catalog, i->spec);
+
+    if ((i->files_told && i->files_hash == hash && i->names_hash == names_hash(c, i)) ||
+        !values_files_settled(&c->catalog, i->spec, t->now_us, at_us))
+        return;
+    files.files.files = resolve(c, i, &files.files.files_n, &mem);
+    effects_add(t->out, &files);
+    if (i->files_told && i->files_hash != hash) {
+        local_say(i, "has new files: an endpoint that they name has changed");
+        local_write(c, t, i);
+    }
+    i->files_hash = hash;
+    i->names_hash = names_hash(c, i);
+    i->files_told = true;
+    arena_deinit(&mem);
+}

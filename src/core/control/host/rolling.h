@@ -1,0 +1,62 @@
+#ifndef KITH_CONTROL_ROLLING_H
+#define KITH_CONTROL_ROLLING_H
+/*
+ * Rolling restarts across hosts, without a leader. An instance is outdated when its service has a specification that
+ * changes the process, a newer restart stamp, or different endpoint values than it was started with, or when its host's
+ * address has changed (rebind.h). Every host derives the order from the rows (progress.h):
+ *
+ *   an unhealthy instance     restarts immediately: nothing relies on it
+ *   the lowest healthy slot   restarts when as many slots are healthy as before, not counting those that have had no
+ *                             host for ROLLING_TIMEOUT
+ *   any other                 waits
+ *
+ * So a change is tried on one instance, and the others stay unchanged for as long as that one does not become healthy.
+ * Unhealthy instances are waited for, at most ROLLING_TIMEOUT: if one becomes healthy with the change, no healthy
+ * instance was put at risk.
+ *
+ * With `parallelism` the following slots do not wait, as long as no more than that are being replaced or unhealthy. The
+ * last one of several that is healthy never stops for a version that no instance is healthy with.
+ *
+ * An instance keeps running while its replacement starts, and stops when that is healthy, unless the two cannot run
+ * side by side (docs/reference/service-file.md lists the cases).
+ *
+ * A slot whose host is lost in the meantime starts elsewhere with the previous version, as long as the new one is being
+ * tried and no instance is healthy with it: a bad version affects only one instance. Slots with data that the new
+ * version adds start with the new version.
+ *
+ * A change to the check alone restarts nothing, but rolls out in the same order: each instance must pass the new check
+ * before the next one uses it.
+ *
+ * A service whose needed endpoint is briefly absent keeps its old values until there are new ones. No healthy instance
+ * stops for a specification whose dependencies are missing.
+ */
+#include "core/control/common/context.h"
+
+struct local;
+
+#define ROLLING_TIMEOUT (30 * KITH_SEC)
+#define ROLLING_ROOM    (5 * KITH_SEC) /* no host has room for another one beside it: it restarts */
+
+enum rolling {
+    ROLLING_CURRENT, /* nothing to do */
+    ROLLING_WAITS,   /* behind, but it is another's turn */
+    ROLLING_RESTART,
+    ROLLING_RENEW,  /* another one of its slot is to start first */
+    ROLLING_SIGNAL, /* only values changed, and the service wants a SIGHUP for that */
+};
+
+/* For an instance whose process is up. *ret_why is static text. *at_us is lowered to when to ask again. */
+enum rolling rolling_turn(struct context *c, struct turn *t, struct local *i, const char **ret_why,
+                          kith_time *at_us);
+/* Before the first start of one: false: it is to have the present version. Else the one before it, in *ret. */
+bool rolling_proven(const struct context *c, const struct turn *t, const struct local *i,
+                    struct ulid *ret);
+/* Something else is wanted than what its last process was started for: another specification, or that it begins
+ * again. */
+bool rolling_has_news(const struct context *c, const struct service *s, const struct local *i);
+/* What is wanted is what it runs: nothing is to take over from it. */
+bool rolling_is_current(struct context *c, struct turn *t, struct local *i);
+/* It is about to restart: why it is not to, after all. NULL: it is. */
+const char *rolling_is_off(struct context *c, struct turn *t, struct local *i);
+
+#endif

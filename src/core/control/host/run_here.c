@@ -1,0 +1,202 @@
+#include "core/control/host/run_here.h"
+
+#include "core/control/host/lifecycle.h"
+#include "core/control/host/local.h"
+#include "core/control/placement/runs.h"
+#include "core/control/services/claims.h"
+#include "core/state/journal.h"
+
+/* Zeroed: it was granted to no host. */
+static struct job_run grant_of(const struct turn *t, const struct local *i)
+{
+    struct arena mem = {0};
+    struct job_row row = claims_read(t->state, &i->service, &mem);
+    const struct job_run *run = claims_find(&row, &i->id);
+    struct job_run ret = run ? *run : (struct job_run){0};
+
+    arena_deinit(&mem);
+    return ret;
+}
+
+/* Its host reports that it will not start the attempt that was granted. */
+static bool is_refused(const struct context *c, const struct job_run *grant)
+{
+    const struct instance *i = catalog_instance(&c->catalog, &grant->node, &grant->id);
+    struct arena mem = {0};
+    const struct instance_row *row =
+        i && i->state == INSTANCE_STATE_REFUSED ? instance_says(i, &mem) : NULL;
+    bool refused = row && !row->started_ms &&
+                   (!grant->attempt || (claims_same_series(row->attempt, grant->attempt) &&
+                                        row->attempt >= grant->attempt));
+
+    arena_deinit(&mem);
+    return refused;
+}
+
+static bool is_here(const struct context *c, const struct job_run *grant)
+{
+    return ulid_equal(&grant->node, &c->self);
+}
+
+/* Another host has it, and may start it. */
+static bool is_taken(const struct context *c, const struct job_run *grant)
+{
+    return !ulid_is_zero(&grant->node) && !is_here(c, grant) && !is_refused(c, grant);
+}
+
+/* This host was granted it before it lost or dropped its record of the run. It may have started it then. */
+static bool is_forgotten(const struct context *c, const struct job_run *grant,
+                         const struct local *i)
+{
+    return is_here(c, grant) && grant->attempt &&
+           !claims_same_series(grant->attempt, i->run_attempt);
+}
+
+bool run_here_has_chance(const struct context *c, const struct turn *t, const struct local *i)
+{
+    if (i->state != INSTANCE_STATE_STOPPED || i->started_ms || i->done || !local_named(c, i))
+        return false;
+    struct job_run grant = grant_of(t, i);
+
+    return !is_taken(c, &grant);
+}
+
+/* Who is missing is of interest only when they are too few: else it takes some milliseconds. */
+static void say_wait(const struct context *c, struct local *i)
+{
+    struct arena mem = {0};
+    bool enough = quorum_lives(quorum_of(&c->catalog));
+
+    local_say(i, "waits until a majority of the voters knows that it runs here%s",
+              enough ? "" : quorum_say(&mem, &c->catalog, ": ", ""));
+    arena_deinit(&mem);
+}
+
+bool run_here_may_start(struct locals *locals, struct context *c, struct turn *t, struct local *i)
+{
+    struct job_run grant = grant_of(t, i);
+
+    if (!i->run_looked)
+        i->run_retried = !ulid_is_zero(&grant.node);
+    i->run_looked = true;
+    if (is_here(c, &grant) && (!grant.attempt || grant.attempt == i->run_attempt))
+        return true;
+    if (is_forgotten(c, &grant, i))
+        return false; /* run_here_review() ends it */
+    if (is_taken(c, &grant)) {
+        local_say(i, "another host runs it");
+        lifecycle_rest(locals, c, t, i, INSTANCE_STATE_STOPPED);
+        return false;
+    }
+    i->run_former = grant.node;
+    i->run_former_attempt = grant.attempt;
+    locals->claims = i->claims = true;
+    say_wait(c, i);
+    local_write(c, t, i);
+    return false;
+}
+
+/* It was withdrawn, or refused. */
+static bool is_unstarted(const struct local *i)
+{
+    return i->run_ms &&
+           (i->state == INSTANCE_STATE_STOPPED || i->state == INSTANCE_STATE_REFUSED) &&
+           !i->started_ms && !i->done;
+}
+
+static void report_superseded(const struct context *c, struct turn *t, struct local *i)
+{
+    if (!is_unstarted(i) || i->run_superseded || local_named(c, i) || !i->spec)
+        return;
+    struct arena mem = {0};
+    struct job_row row = claims_read(t->state, &i->service, &mem);
+    const struct job_run *run = claims_find(&row, &i->id);
+
+    i->run_superseded = run && ulid_equal(&run->node, &c->self) && run != &row.runs[row.runs_n - 1];
+    if (i->run_superseded)
+        journal_add(t->journal, t->wall_us / KITH_MS, "job-missed", i->spec->name,
+                    "run %s was not started: another run of the job took its place",
+                    ulid_text(&i->id).s);
+    arena_deinit(&mem);
+}
+
+void run_here_review(struct locals *locals, struct context *c, struct turn *t, struct local *i)
+{
+    if (!i->run_ms || i->phase != PHASE_IDLE || i->started_ms || i->done)
+        return;
+    struct job_run grant = grant_of(t, i);
+
+    if (!is_forgotten(c, &grant, i)) {
+        report_superseded(c, t, i);
+        return;
+    }
+    if (i->spec)
+        journal_add(t->journal, t->wall_us / KITH_MS, "job-lost", i->spec->name,
+                    "this host has no record of how run %s ended: it is not repeated",
+                    ulid_text(&i->id).s);
+    local_say(i, "it may have run here before, and is not repeated");
+    i->exit_status = INT64_MIN;
+    i->done = true;
+    i->ended_ms = t->wall_us / KITH_MS;
+    lifecycle_rest(locals, c, t, i, INSTANCE_STATE_STOPPED);
+}
+
+/* Its claim may still be on its way, or may have been granted while this host was away. */
+static bool may_be_granted(const struct locals *locals, const struct turn *t, const struct local *i)
+{
+    struct arena mem = {0};
+    struct job_row row = claims_read(t->state, &i->service, &mem);
+    struct local *other;
+    uint32_t later = 0;
+    bool latest = true;
+
+    for (uint32_t k = 0; k < row.runs_n; k++)
+        latest = latest && row.runs[k].run_ms < i->run_ms;
+    arena_deinit(&mem);
+    TREE_FOREACH_FROM(other, local_tree, locals_first(locals))
+    {
+        later += other->run_ms > i->run_ms && ulid_equal(&other->service, &i->service);
+    }
+    return latest && later < RUN_HERE_KEPT;
+}
+
+bool run_here_is_witness(const struct locals *locals, const struct context *c, const struct turn *t,
+                         const struct local *i)
+{
+    if (!i->run_ms || i->run_superseded || (i->state != INSTANCE_STATE_REFUSED && !is_unstarted(i)))
+        return false;
+    struct job_run grant = grant_of(t, i);
+    bool may_have_claimed = i->state == INSTANCE_STATE_STOPPED || i->claim_us;
+
+    return is_here(c, &grant) ||
+           (is_unstarted(i) && may_have_claimed && may_be_granted(locals, t, i));
+}
+
+bool run_here_is_hopeless(const struct turn *t, const struct local *i)
+{
+    return i->run_retried && t->wall_us >= i->run_ms * KITH_MS + RUNS_AVOID;
+}
+
+bool run_here_is_over(const struct context *c, const struct turn *t, const struct local *i)
+{
+    if (i->phase != PHASE_IDLE || i->state != INSTANCE_STATE_PENDING || local_named(c, i))
+        return false;
+    struct job_run grant = grant_of(t, i);
+
+    return !is_here(c, &grant);
+}
+
+bool run_here_is_kept(const struct locals *locals, const struct local *i)
+{
+    uint32_t later = 0;
+    struct local *other;
+
+    if (!i->done)
+        return false;
+    TREE_FOREACH_FROM(other, local_tree, locals_first(locals))
+    {
+        later +=
+            other->done && other->run_ms > i->run_ms && ulid_equal(&other->service, &i->service);
+    }
+    return later < RUN_HERE_KEPT;
+}

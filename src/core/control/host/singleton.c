@@ -1,0 +1,69 @@
+#include "core/control/host/singleton.h"
+
+#include "core/control/catalog/service_status.h"
+#include "core/control/host/lease.h"
+#include "core/control/host/local.h"
+
+/* It may run, though its host is silent. One of whose host nothing is known any more is a row that came late: that host
+ * was forgotten. */
+static bool may_run(const struct context *c, const struct instance *i)
+{
+    const struct member *host = members_get(c->catalog.members, instance_node(i));
+
+    return instance_state_runs((enum instance_state)i->state) && host && !host->forgotten &&
+           host->state != MEMBER_STATE_LEFT && host->state != MEMBER_STATE_UNKNOWN;
+}
+
+/* Of this slot, at another host; NULL: none. */
+static const struct instance *former(const struct context *c, const struct local *i)
+{
+    const struct service *s = catalog_get(&c->catalog, &i->service);
+    struct sorted_list_place at;
+    const struct instance *other;
+
+    if (!s)
+        return NULL;
+    at = instances_of_slot(service_instances(s), &i->slot);
+    for (; (other = sorted_list_at(service_instances(s), at)) != NULL &&
+           instance_is_of(other, &i->slot);
+         at = sorted_list_next(service_instances(s), at)) {
+        if (!ulid_equal(instance_node(other), &c->self) && may_run(c, other))
+            return other;
+    }
+    return NULL;
+}
+
+static bool owner_may_start(struct context *c, struct turn *t, struct local *i)
+{
+    const struct instance *other = former(c, i);
+
+    i->lease.awaits = other != NULL;
+    if (!other)
+        return true;
+    local_say(i, "waits until the previous instance of its slot on " BYTES_FMT " has exited",
+              BYTES_ARG(node_name(&c->catalog, instance_node(other))));
+    local_write(c, t, i);
+    return false;
+}
+
+bool sole_may_start(struct locals *locals, struct context *c, struct turn *t, struct local *i,
+                    kith_time *at_us)
+{
+    if (lease_is_needed(i))
+        return lease_may_start(locals, c, t, i, at_us);
+    return i->spec->partition != PARTITION_OWNER || owner_may_start(c, t, i);
+}
+
+bool sole_gives_way(const struct context *c, const struct local *i, const struct placement *p)
+{
+    const struct instance *next = catalog_placed(&c->catalog, p);
+    struct arena mem = {0};
+
+    if (!i->given_up || !i->spec || i->spec->partition == PARTITION_AVAILABLE || !next ||
+        !node_lives(&c->catalog, &p->row.node))
+        return false;
+    bool awaits = instance_says(next, &mem)->awaits;
+
+    arena_deinit(&mem);
+    return awaits;
+}

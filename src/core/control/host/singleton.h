@@ -1,0 +1,24 @@
+#ifndef KITH_CONTROL_SOLE_H
+#define KITH_CONTROL_SOLE_H
+/*
+ * Services that a network partition must not duplicate: `partition: quorum` and `partition: owner`. A slot's next
+ * instance starts only after the previous one has exited, also in a manual move.
+ *
+ *     quorum  the slot's lease shows that it has exited (lease.h)
+ *     owner   its host reports the exit, left or was forgotten. Until then it stays there (placement/hold.h)
+ *
+ * An instance that must go, because its host leaves or it is moved, stops as soon as the next one waits for nothing
+ * else.
+ */
+#include "core/control/common/context.h"
+
+struct local;
+struct locals;
+
+/* PHASE_IDLE, all else is there. False: it waits, and its row says for what. */
+bool sole_may_start(struct locals *locals, struct context *c, struct turn *t, struct local *i,
+                    kith_time *at_us);
+/* PHASE_UP, and the placement of its slot names another one: it ends for that. */
+bool sole_gives_way(const struct context *c, const struct local *i, const struct placement *p);
+
+#endif

@@ -1,0 +1,104 @@
+#include "core/control/host/unsealing.h"
+
+#include "core/control/secrets/sealing.h"
+#include "core/control/stacks/bundles.h"
+#include "lib/base/name_syntax.h"
+
+static bool mounts_cluster_secret(const struct mount_spec *m)
+{
+    return m->kind == MOUNT_KIND_SECRET && !bytes_starts(m->secret, bytes_str(SEALED_FILE_PREFIX));
+}
+
+static void add_words(struct run_secret *all, uint32_t *n, const char *placeholder,
+                      const struct bytes *words, uint32_t words_n)
+{
+    for (uint32_t k = 0; k < words_n; k++)
+        all[(*n)++] = (struct run_secret){.use.name = bytes_str(placeholder), .value = words[k]};
+}
+
+/* See run_secret in proto/run.toml for what distinguishes the parts. */
+static void add_bundle(struct run_secret *all, uint32_t *n, const struct bundle *b)
+{
+    for (uint32_t k = 0; k < b->env_n; k++)
+        all[(*n)++] = (struct run_secret){.use.variable = b->env[k].name, .value = b->env[k].value};
+    for (uint32_t k = 0; k < b->files_n; k++) {
+        if (b->files[k].name.len <= SECRET_USE_NAME_MAX)
+            all[(*n)++] =
+                (struct run_secret){.use.name = b->files[k].name, .value = b->files[k].value};
+    }
+    add_words(all, n, SEALED_ENTRYPOINT, b->entrypoint, b->entrypoint_n);
+    add_words(all, n, SEALED_COMMAND, b->command, b->command_n);
+    add_words(all, n, SEALED_HEALTHCHECK, b->healthcheck, b->healthcheck_n);
+}
+
+static bool add_secret(const struct context *c, const struct turn *t, struct local *i,
+                       struct run_secret *all, struct secret_use use, struct arena *mem)
+{
+    struct run_secret *one = &all[i->run.secrets_n];
+    const char *why = sealing_open(&one->value, c, t->state, use.name, mem);
+
+    one->use = use;
+    if (why)
+        local_say(i, "waits for the secret " BYTES_FMT ", which %s", BYTES_ARG(use.name), why);
+    else
+        i->run.secrets_n++;
+    return !why;
+}
+
+bool unsealing_begin(struct context *c, struct turn *t, struct local *i, struct arena *mem)
+{
+    const struct service_spec *spec = i->spec;
+    struct bundle b;
+    const char *why = bundles_open(&b, c, t->state, spec, mem);
+    struct run_secret *all =
+        arena_array(mem,
+                    1 + spec->secrets_n + spec->container.mounts_n + b.env_n + b.files_n +
+                        b.entrypoint_n + b.command_n + b.healthcheck_n,
+                    sizeof(*all));
+    bool opened = !why;
+
+    i->run.secrets = all;
+    i->run.secrets_n = 0;
+    if (why)
+        local_say(i, "waits for its sealed environment: %s", why);
+    add_bundle(all, &i->run.secrets_n, &b);
+    for (uint32_t k = 0; opened && k < spec->secrets_n; k++)
+        opened = add_secret(c, t, i, all, spec->secrets[k], mem);
+    for (uint32_t k = 0; opened && k < spec->container.mounts_n; k++) {
+        const struct mount_spec *m = &spec->container.mounts[k];
+
+        if (mounts_cluster_secret(m))
+            opened = add_secret(c, t, i, all, (struct secret_use){.name = m->secret}, mem);
+    }
+    /* Without its login the image may still be here, or on another host. */
+    struct run_secret login = {.use.name = spec->container.login};
+
+    if (opened && login.use.name.len &&
+        !sealing_open(&login.value, c, t->state, login.use.name, mem))
+        all[i->run.secrets_n++] = login;
+    if (!opened) {
+        unsealing_end(i);
+        local_write(c, t, i);
+    }
+    return opened;
+}
+
+void unsealing_end(struct local *i)
+{
+    for (uint32_t k = 0; k < i->run.secrets_n; k++) {
+        if (i->run.secrets[k].value.len)
+            keys_wipe((void *)(uintptr_t)i->run.secrets[k].value.data, i->run.secrets[k].value.len);
+    }
+    i->run.secrets = NULL;
+    i->run.secrets_n = 0;
+}
+
+bool unsealing_awaits(struct context *c, struct turn *t, struct local *i)
+{
+    struct arena mem = {0};
+    bool awaits = !unsealing_begin(c, t, i, &mem);
+
+    unsealing_end(i);
+    arena_deinit(&mem);
+    return awaits;
+}

@@ -1,0 +1,232 @@
+#include "core/control/host/yield.h"
+
+#include "core/control/catalog/lost.h"
+#include "core/control/common/context.h"
+
+/* Tells others whether it is to be used. */
+static void show(struct context *c, struct turn *t, struct local *i, bool yields)
+{
+    if (i->yield.shown == yields)
+        return;
+    i->yield.shown = yields;
+    local_write(c, t, i);
+}
+
+void yield_stay(struct context *c, struct turn *t, struct local *i)
+{
+    show(c, t, i, false);
+    i->yield = (struct yield){0};
+}
+
+static void ask(const struct context *c, struct turn *t, const struct local *i,
+                const struct placement *p)
+{
+    const struct member *host = members_get(c->catalog.members, &p->row.node);
+    struct bytes uri = host ? member_uri(host, ADDR_ROLE_BULK) : (struct bytes){0};
+    struct slot_ask request = {
+        .instance = p->row.instance, .placement = p->hash, .given_up = i->given_up};
+    struct buf out = {0};
+
+    slot_ask_encode(&out, &request);
+    if (uri.len)
+        post_send(t->post, t->out, uri, WIRE_SLOT_ASK, buf_bytes(&out), /* correlation= */ 0);
+    buf_deinit(&out);
+}
+
+/* With this one gone there would be fewer healthy ones than wanted: another slot lacks one, which this may fill. What
+ * is on a host that is only expected back is no reason to end something. */
+static bool is_needed(const struct context *c, const struct service *s, const struct local *i)
+{
+    struct instance *other;
+    uint32_t others = 0;
+
+    if (i->state != INSTANCE_STATE_RUNNING || i->renews) /* what is outdated fills no other slot */
+        return false;
+    INSTANCES_FOREACH (other, service_instances(s))
+        others += instance_healthy(&c->catalog, other) && !ulid_equal(instance_id(other), &i->id) &&
+                  !node_restarts(&c->catalog, instance_node(other));
+    return others < service_wanted(&c->catalog, s);
+}
+
+/* As far as the rows here tell: else nobody need be asked. */
+static bool is_worth_asking(const struct context *c, const struct local *i,
+                            const struct placement *p)
+{
+    const struct instance *other = catalog_placed(&c->catalog, p);
+
+    return other && node_lives(&c->catalog, &p->row.node) && instance_healthy(&c->catalog, other) &&
+           !is_needed(c, other->service, i);
+}
+
+static void take_answer(struct context *c, struct turn *t, struct local *i)
+{
+    struct yield *y = &i->yield;
+
+    if (y->answer == YIELD_YES) {
+        show(c, t, i, true);
+        y->step = YIELD_LEAVES;
+        y->next_us = t->now_us + YIELD_AFTER;
+    } else if (y->answer == YIELD_NO) {
+        show(c, t, i, false);
+        y->step = YIELD_ASKS;
+    }
+    y->answer = YIELD_NOTHING;
+}
+
+bool yield_settle(struct context *c, struct turn *t, struct local *i, const struct placement *p,
+                  kith_time *at_us)
+{
+    struct yield *y = &i->yield;
+
+    bool worth = is_worth_asking(c, i, p);
+
+    if (y->placement != p->hash || !worth) {
+        yield_stay(c, t, i);
+        if (!worth)
+            return false;
+        y->placement = p->hash;
+    }
+    if (y->step == YIELD_ASKS_AGAIN && y->answer == YIELD_YES)
+        return true;
+    take_answer(c, t, i);
+    if (t->now_us >= y->next_us) {
+        if (y->step == YIELD_ASKS_AGAIN) { /* and had no answer */
+            show(c, t, i, false);
+            y->timeouts += y->timeouts < YIELD_DOUBLINGS_MAX;
+        }
+        y->step = y->step == YIELD_LEAVES ? YIELD_ASKS_AGAIN : YIELD_ASKS;
+        y->next_us = t->now_us + (YIELD_AGAIN << y->timeouts);
+        ask(c, t, i, p);
+    }
+    *at_us = kith_time_min(*at_us, y->next_us);
+    return false;
+}
+
+/* Others may end for it, those that are given up also when it is itself: it goes on until there is another one. */
+static bool is_well(const struct local *i, bool other_given_up)
+{
+    return i->phase == PHASE_UP && i->state == INSTANCE_STATE_RUNNING && i->lasted &&
+           (!i->given_up || other_given_up) && !i->renews;
+}
+
+/* Whether the one here goes before the other, which is healthy. */
+static bool precedes(const struct local *i, const struct slot_told *other)
+{
+    if (i->given_up || i->renews || i->state != INSTANCE_STATE_RUNNING)
+        return false;
+    return i->started_ms != other->started_ms ? i->started_ms < other->started_ms
+                                              : ulid_compare(&i->id, &other->instance) < 0;
+}
+
+bool yield_beside(struct locals *locals, struct context *c, struct turn *t, struct local *i,
+                  const struct placement *p, kith_time *at_us)
+{
+    const struct local *other = local_find(locals, &p->row.instance);
+    struct yield *y = &i->yield;
+
+    if (!other || !is_well(other, i->given_up) ||
+        is_needed(c, catalog_get(&c->catalog, &i->service), i) ||
+        precedes(i, &(struct slot_told){.instance = other->id, .started_ms = other->started_ms})) {
+        yield_stay(c, t, i);
+        return false;
+    }
+    if (y->step != YIELD_LEAVES) {
+        show(c, t, i, true);
+        y->step = YIELD_LEAVES;
+        y->next_us = t->now_us + YIELD_AFTER;
+    }
+    *at_us = kith_time_min(*at_us, y->next_us);
+    return t->now_us >= y->next_us;
+}
+
+/* ---- the other side ---- */
+
+void yield_asked(struct locals *locals, struct context *c, struct turn *t,
+                 const struct incoming *in)
+{
+    struct slot_ask request;
+    struct slot_told answer;
+    struct arena mem = {0};
+    struct buf out = {0};
+    struct wire_error err;
+
+    if (!slot_ask_decode(&request, in->payload, &mem, &err)) {
+        const struct local *i = local_find(locals, &request.instance);
+        const struct placement *p = i ? local_named(c, i) : NULL;
+
+        answer = (struct slot_told){.instance = request.instance, .placement = request.placement};
+        if (p && p->hash == request.placement && is_well(i, request.given_up) && !c->leaving) {
+            answer.healthy = true;
+            answer.started_ms = i->started_ms;
+        }
+        slot_told_encode(&out, &answer);
+        post_reply(t->post, t->out, in->route, WIRE_SLOT_TOLD, buf_bytes(&out),
+                   in->envelope->correlation);
+    }
+    buf_deinit(&out);
+    arena_deinit(&mem);
+}
+
+void yield_told(struct locals *locals, struct context *c, const struct incoming *in)
+{
+    struct slot_told answer;
+    struct arena mem = {0};
+    struct wire_error err;
+    struct local *i;
+
+    if (!slot_told_decode(&answer, in->payload, &mem, &err)) {
+        TREE_FOREACH_FROM(i, local_tree, locals_first(locals))
+        {
+            const struct placement *p = local_placement(c, i);
+
+            if (p && i->yield.placement == answer.placement && p->hash == answer.placement &&
+                ulid_equal(&p->row.instance, &answer.instance) &&
+                ulid_equal(&p->row.node, &in->who.id))
+                i->yield.answer = answer.healthy && !precedes(i, &answer) ? YIELD_YES : YIELD_NO;
+        }
+        c->dirty = true;
+    }
+    arena_deinit(&mem);
+}
+
+/* ---- before one starts ---- */
+
+static bool still_answers(struct lost *lost, const struct context *c, struct turn *t,
+                          const struct instance *i, kith_time *at_us)
+{
+    const struct member *host = members_get(c->catalog.members, instance_node(i));
+    struct arena mem = {0};
+
+    if (!host || host->forgotten || i->state != INSTANCE_STATE_RUNNING || i->given_up || i->renews)
+        return false;
+    if (host->state == MEMBER_STATE_ALIVE && !ulid_equal(&host->id, &c->self))
+        return true; /* back again: it is about to be named */
+    if (host->state != MEMBER_STATE_DEAD || !i->ports_n)
+        return false;
+    const struct instance_row *says = instance_says(i, &mem);
+    enum answer answer = lost_ask(lost, t, host, says->addr, says->ports[0].port, at_us);
+
+    arena_deinit(&mem);
+    return answer == ANSWER_ACCEPTS || answer == ANSWER_AWAITED;
+}
+
+bool yield_awaits(struct lost *lost, const struct context *c, struct turn *t, const struct local *i,
+                  kith_time *at_us)
+{
+    const struct service *s = catalog_get(&c->catalog, &i->service);
+    const struct placement *p = local_placement(c, i);
+    const struct member *by = p ? members_get(c->catalog.members, &p->row.coordinator) : NULL;
+    const struct instance *other;
+
+    if (!s || !by || !by->row || by->row->feature >= FEATURE_ASKS)
+        return false;
+    struct sorted_list_place at = instances_of_slot(service_instances(s), &i->slot);
+
+    for (; (other = sorted_list_at(service_instances(s), at)) != NULL &&
+           instance_is_of(other, &i->slot);
+         at = sorted_list_next(service_instances(s), at)) {
+        if (still_answers(lost, c, t, other, at_us))
+            return true;
+    }
+    return false;
+}

@@ -1,0 +1,156 @@
+#include "core/control/https/certificate_store.h"
+
+#include "core/control/https/order_policy.h"
+#include "core/control/secrets/sealing.h"
+
+#include <string.h>
+
+#define ORDER_MAJOR_BITS 20 /* more than the writes between two orders */
+
+static struct bytes secret_name(const struct ulid *id, const struct ulid *stored, struct arena *mem)
+{
+    return bytes_str(
+        arena_printf(mem, "https/%s/%s", ulid_text(id).s, stored ? ulid_text(stored).s : ""));
+}
+
+int certificate_store_put(struct turn *t, const struct ulid *id, struct certificate_row row)
+{
+    struct arena mem = {0};
+    uint64_t fence = certificate_row_get(t->state, id, &mem).fence;
+    uint64_t major = state_major(t->state, TABLE_ID_CERTIFICATE, ulid_bytes(id)) +
+                     (row.fence > fence ? (row.fence - fence) << ORDER_MAJOR_BITS : 1);
+    struct buf value = {0};
+
+    row.changed_ms = t->wall_us / KITH_MS;
+    certificate_row_encode(&value, &row);
+    int r = state_put(t->state, TABLE_ID_CERTIFICATE, ulid_bytes(id), buf_bytes(&value), major,
+                      /* expires_ms= */ 0);
+
+    buf_deinit(&value);
+    arena_deinit(&mem);
+    return r;
+}
+
+/* `former`, and those that lost a race long ago. A recent one may be of a row that has not arrived yet. */
+static void delete_secrets(struct turn *t, const struct ulid *id, const struct ulid *former)
+{
+    struct arena mem = {0};
+    struct bytes prefix = secret_name(id, /* stored= */ NULL, &mem),
+                 name = secret_name(id, former, &mem);
+
+    for (const struct row *row = state_first(t->state, TABLE_ID_SECRET, prefix); row;
+         row = state_next(t->state, row, prefix)) {
+        if (bytes_equal(row->key, name) ||
+            (int64_t)row->version.major < t->wall_us / KITH_MS - ORDER_HOUR_MS)
+            (void)sealing_delete(t, arena_bytes(&mem, row->key));
+    }
+    arena_deinit(&mem);
+}
+
+static int seal(const struct context *c, struct turn *t, struct bytes name, struct bytes value,
+                struct arena *mem)
+{
+    struct key32 key;
+
+    keys_mac(&key, bytes_of(c->own_key.secret.b, sizeof(c->own_key.secret.b)),
+             "kith certificate's key", name);
+    struct secret_row secret = {.value = sealed_value(name, value, &key, mem),
+                                .set_ms = t->wall_us / KITH_MS};
+    int r = sealing_put(c, t, name, secret, &key);
+
+    keys_wipe(&key, sizeof(key));
+    return r;
+}
+
+int certificate_store_replace(const struct context *c, struct turn *t, const struct ulid *id,
+                              struct certificate_row row, const struct acme_result *result)
+{
+    struct ulid former = row.stored;
+    struct arena mem = {0};
+
+    row.stored = turn_ulid(t);
+    row.not_before_ms = result->not_before_ms;
+    row.not_after_ms = result->not_after_ms;
+    row.issuer = result->issuer;
+    row.thumbprint = result->thumbprint;
+    int r = seal(c, t, secret_name(id, &row.stored, &mem), result->pem, &mem);
+
+    r = r ? r : certificate_store_put(t, id, row);
+    if (r == 0)
+        delete_secrets(t, id, &former);
+    arena_deinit(&mem);
+    return r;
+}
+
+int certificate_store_clear(struct turn *t, const struct ulid *id, struct certificate_row row)
+{
+    delete_secrets(t, id, &row.stored);
+    return certificate_store_put(t, id,
+                                 (struct certificate_row){.name = row.name, .fence = row.fence});
+}
+
+const char *certificate_store_open(struct bytes *ret, const struct context *c,
+                                   const struct state *state, const struct site_certificate *cert,
+                                   struct arena *mem)
+{
+    return sealing_open(ret, c, state, secret_name(&cert->id, &cert->row.stored, mem), mem);
+}
+
+void certificate_store_wipe(struct bytes value)
+{
+    if (value.len)
+        keys_wipe((void *)(uintptr_t)value.data, value.len);
+}
+
+const char *certificate_store_try(const struct context *c, const struct state *state,
+                                  const struct site_certificate *cert)
+{
+    struct arena mem = {0};
+    struct bytes value = {0};
+    const char *why = certificate_store_open(&value, c, state, cert, &mem);
+
+    certificate_store_wipe(value);
+    arena_deinit(&mem);
+    return why;
+}
+
+static void delete_row(struct context *c, struct turn *t, enum table_id table, struct bytes key)
+{
+    if (state_get(t->state, table, key))
+        (void)context_delete(c, t, table, key, state_major(t->state, table, key) + 1);
+}
+
+static void delete_all(struct context *c, struct turn *t, const struct ulid *id,
+                       const struct ulid *stored)
+{
+    struct slot slot = slot_ordinal(0);
+    struct buf key = {0};
+
+    placement_key_put(&key, id, &slot);
+    delete_row(c, t, TABLE_ID_LEASE, buf_bytes(&key));
+    delete_row(c, t, TABLE_ID_CERTIFICATE, ulid_bytes(id));
+    delete_secrets(t, id, stored);
+    buf_deinit(&key);
+}
+
+void certificate_store_prune(struct context *c, struct turn *t, struct certificates *all)
+{
+    const struct bytes every = {0};
+    int64_t now_ms = t->wall_us / KITH_MS;
+    struct arena mem = {0};
+    struct ulid id;
+
+    for (const struct row *at = state_first(t->state, TABLE_ID_CERTIFICATE, every); at;
+         at = state_next(t->state, at, every)) {
+        memcpy(id.b, at->key.data, sizeof(id.b));
+        struct certificate_row row = certificate_row_get(t->state, &id, &mem);
+
+        if (now_ms < row.changed_ms + ORDER_WEEK_MS || (!row.imported && now_ms < row.not_after_ms))
+            continue;
+        const struct site_certificate *cert = certificates_find(all, &id);
+
+        if (!cert || cert->source == CERTIFICATE_NONE)
+            delete_all(c, t, &id, &row.stored);
+    }
+    arena_deinit(&mem);
+}

@@ -1,0 +1,33 @@
+#ifndef KITH_CONTROL_CERTIFICATE_STORE_H
+#define KITH_CONTROL_CERTIFICATE_STORE_H
+/*
+ * Writes the rows of table certificate, and the secrets that they point to.
+ *
+ * A key and its chain are one secret, with a name that no service file or request can have. Each certificate has a name
+ * of its own, so a row and its secret always belong together. The result of a later order wins over every write of a
+ * host that did not know of it.
+ */
+#include "core/control/catalog/certificate_rows.h"
+#include "core/control/common/context.h"
+
+/* These return 0, or as state_put(). */
+int certificate_store_put(struct turn *t, const struct ulid *id, struct certificate_row row);
+/* With the key of a result, in place of the stored one. */
+int certificate_store_replace(const struct context *c, struct turn *t, const struct ulid *id,
+                              struct certificate_row row, const struct acme_result *result);
+/* Removes the key, and keeps the row. */
+int certificate_store_clear(struct turn *t, const struct ulid *id, struct certificate_row row);
+
+/* As sealing_open(). The caller wipes the value. */
+const char *certificate_store_open(struct bytes *ret, const struct context *c,
+                                   const struct state *state, const struct site_certificate *cert,
+                                   struct arena *mem);
+/* NULL, or why this host cannot open it. */
+const char *certificate_store_try(const struct context *c, const struct state *state,
+                                  const struct site_certificate *cert);
+void certificate_store_wipe(struct bytes value);
+
+/* Deletes the rows, keys and leases that no name needs, a week after their last change and once they have expired. */
+void certificate_store_prune(struct context *c, struct turn *t, struct certificates *all);
+
+#endif

@@ -1,0 +1,90 @@
+#include "core/control/https/https.h"
+
+#include "core/control/https/certificate_status.h"
+#include "core/state/table_schema.h"
+
+void https_deinit(struct https *h)
+{
+    serving_deinit(&h->serving);
+}
+
+static void wake(struct https *h, struct context *c, const struct turn *t)
+{
+    h->at_us = t->now_us;
+    c->deadline_us = kith_time_min(c->deadline_us, t->now_us);
+}
+
+static bool concerns(const struct row *row)
+{
+    if (row->table == TABLE_ID_LEASE) /* only those of certificate orders */
+        return row->key.len && row->key.data[0] == CERTIFICATE_ID_MARK;
+    return table_feeds(row->table, FEEDS_HTTPS);
+}
+
+void https_row(struct https *h, struct context *c, const struct turn *t, const struct row *row)
+{
+    if (concerns(row) && (h->used || certificates_are_used(&c->catalog, t->state)))
+        wake(h, c, t);
+}
+
+void https_listen(struct https *h, const struct context *c, struct turn *t, bool listens)
+{
+    bool changed = listens != h->listens;
+    struct arena mem = {0};
+
+    h->listens = listens;
+    if (!changed || !certificates_are_used(&c->catalog, t->state))
+        return;
+    struct certificates all = certificates_list(&c->catalog, t->state, &mem);
+
+    serving_update(&h->serving, c, t, &all, listens);
+    arena_deinit(&mem);
+}
+
+void https_answered(struct https *h, struct context *c, struct turn *t,
+                    const struct acme_result *result)
+{
+    struct arena mem = {0};
+    struct certificates all = certificates_list(&c->catalog, t->state, &mem);
+
+    ordering_answered(&h->ordering, c, t, &all, result);
+    arena_deinit(&mem);
+    wake(h, c, t);
+}
+
+static struct https_totals add_up(const struct certificates *all, int64_t now_ms)
+{
+    struct https_totals totals = {0};
+
+    for (const struct site_certificate *cert = all->items; cert < all->items + all->n; cert++) {
+        int64_t end_ms = cert->row.not_after_ms;
+
+        totals.failing += certificate_status_is_failing(cert, now_ms);
+        if (!certificate_is_served(cert, now_ms))
+            continue;
+        totals.valid += now_ms < end_ms;
+        if (!totals.first_expiry_ms || end_ms < totals.first_expiry_ms)
+            totals.first_expiry_ms = end_ms;
+    }
+    return totals;
+}
+
+kith_time https_settle(struct https *h, struct key_store *store, struct context *c, struct turn *t)
+{
+    bool was_used = h->used;
+    struct arena mem = {0};
+
+    if (t->now_us < h->at_us)
+        return h->at_us;
+    h->used = certificates_are_used(&c->catalog, t->state);
+    h->at_us = h->used ? t->now_us + HTTPS_LOOK : KITH_NEVER;
+    if (!h->used && !was_used)
+        return h->at_us;
+    struct certificates all = certificates_list(&c->catalog, t->state, &mem);
+
+    serving_update(&h->serving, c, t, &all, h->listens);
+    h->totals = add_up(&all, t->wall_us / KITH_MS);
+    h->at_us = kith_time_min(h->at_us, ordering_settle(&h->ordering, store, c, t, &all));
+    arena_deinit(&mem);
+    return h->at_us;
+}

@@ -1,0 +1,35 @@
+#ifndef KITH_CONTROL_HTTPS_H
+#define KITH_CONTROL_HTTPS_H
+/*
+ * Automatic HTTPS on this host: it calls ordering.h and serving.h when a row that concerns them changes, when one of
+ * their timers expires, and every HTTPS_LOOK. In a cluster without certificates it has no timer and no memory.
+ */
+#include "core/control/https/ordering.h"
+#include "core/control/https/serving.h"
+
+#define HTTPS_LOOK (1 * KITH_MIN) /* the wall clock may have been set */
+
+struct https { /* a zeroed one is valid */
+    struct ordering ordering;
+    struct serving serving;
+    bool used, listens;
+    kith_time at_us;
+    struct https_totals {
+        uint32_t valid, failing;
+        int64_t first_expiry_ms; /* 0: none is served */
+    } totals;
+};
+
+void https_deinit(struct https *h);
+
+/* Any row that has changed, after the catalog has it. */
+void https_row(struct https *h, struct context *c, const struct turn *t, const struct row *row);
+/* Whether the ingress of this host listens. It gets its certificates at once, before HAProxy is configured. */
+void https_listen(struct https *h, const struct context *c, struct turn *t, bool listens);
+/* EVENT_ACME. */
+void https_answered(struct https *h, struct context *c, struct turn *t,
+                    const struct acme_result *result);
+/* Returns when to call it again. */
+kith_time https_settle(struct https *h, struct key_store *store, struct context *c, struct turn *t);
+
+#endif

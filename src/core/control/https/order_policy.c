@@ -1,0 +1,291 @@
+#include "core/control/https/order_policy.h"
+
+#include "core/state/hash.h"
+#include "lib/calendar/civil.h"
+
+#define RECENT_MAX CERTIFICATE_ROW_ORDERED_MS_MAX_ITEMS
+#define PACE_MS    (3 * ORDER_HOUR_MS)
+
+static int64_t least(int64_t a, int64_t b)
+{
+    return a < b ? a : b;
+}
+
+static int64_t most(int64_t a, int64_t b)
+{
+    return a > b ? a : b;
+}
+
+/* 0 without a failure. */
+static int64_t backoff_ms(int64_t first_ms, uint64_t failures, int64_t max_ms)
+{
+    return failures ? least(first_ms << (failures < 16 ? failures - 1 : 15), max_ms) : 0;
+}
+
+/* ---- when ---- */
+
+/* The jitter spreads names that were issued together. */
+static int64_t wanted_ms(const struct site_certificate *cert)
+{
+    const struct certificate_row *row = &cert->row;
+    int64_t life_ms = most(row->not_after_ms - row->not_before_ms, 0);
+
+    if (ulid_is_zero(&row->stored) || row->imported || row->issued_by != row->directory)
+        return 0;
+    return row->not_before_ms + life_ms * 2 / 3 +
+           (int64_t)(hash64(ulid_bytes(&row->stored)) % (uint64_t)(life_ms / 64 + 1));
+}
+
+int64_t order_policy_due_ms(const struct site_certificate *cert, const struct https_settings *s)
+{
+    const struct certificate_row *row = &cert->row;
+
+    switch (cert->source) {
+    case CERTIFICATE_ACCOUNT:
+        return row->account == s->account ? ORDER_NEVER : row->next_ms;
+    case CERTIFICATE_SECRET:
+        return row->source == cert->version && !row->retry ? ORDER_NEVER : 0;
+    case CERTIFICATE_HTTP:
+    case CERTIFICATE_DNS:
+        return row->retry ? row->next_ms : most(wanted_ms(cert), row->next_ms);
+    default:
+        return ORDER_NEVER;
+    }
+}
+
+/* The host that had the lease may have the certificate on its disk. A renewal can wait for it to come back. */
+int64_t order_policy_takeover_ms(const struct site_certificate *cert, uint64_t unfinished,
+                                 int64_t now_ms)
+{
+    if (cert->row.retry && unfinished == 1)
+        return 0;
+    if (unfinished > 1)
+        return backoff_ms(ORDER_BACKOFF_MS, unfinished - 1, ORDER_DAY_MS);
+    return certificate_is_served(cert, now_ms)
+               ? least(most(cert->row.not_after_ms - now_ms, 0) / 10, ORDER_HOUR_MS)
+               : 0;
+}
+
+/* ---- before an order ---- */
+
+bool order_policy_checked(struct certificate_row *row, const struct acme_result *result,
+                          int64_t now_ms)
+{
+    row->problem = result->error;
+    if (result->outcome == ACME_OUTCOME_DONE) {
+        row->unreachable_ms = row->unchecked_ms = 0;
+        return true;
+    }
+    if (!row->unreachable_ms) {
+        row->unreachable_ms = now_ms;
+        row->unchecked_ms = now_ms + ORDER_HOUR_MS;
+    }
+    /* Some hosts cannot reach their own public address. */
+    if (result->outcome == ACME_OUTCOME_UNREACHABLE && now_ms >= row->unchecked_ms)
+        return true;
+    int64_t since_ms = now_ms - row->unreachable_ms;
+
+    row->retry = CERTIFICATE_RETRY_NONE;
+    row->next_ms =
+        now_ms + (since_ms > ORDER_HOUR_MS ? 5 * ORDER_MINUTE_MS
+                                           : least(most(since_ms / 4, 1000), ORDER_MINUTE_MS));
+    return false;
+}
+
+struct budget {
+    uint32_t used;
+    int64_t free_ms; /* when the oldest use ends */
+};
+
+static void spend(struct budget *b, int64_t until_ms, int64_t now_ms)
+{
+    if (until_ms > now_ms)
+        b->free_ms = b->used++ ? least(b->free_ms, until_ms) : until_ms;
+}
+
+struct budgets {
+    struct budget cluster, author, limited;
+};
+
+/* Rows outlive their names by a week, so removing a name frees nothing. */
+static struct budgets count_budgets(const struct site_certificate *cert, const struct state *state,
+                                    int64_t now_ms)
+{
+    struct certificate_row other;
+    struct budgets b = {0};
+    struct arena mem = {0};
+    struct wire_error err;
+
+    for (struct row row = {0}; state_walk(state, TABLE_ID_CERTIFICATE, &row); arena_reset(&mem)) {
+        if (certificate_row_decode(&other, row.value, &mem, &err))
+            continue;
+        for (uint32_t i = 0; i < other.ordered_ms_n; i++)
+            spend(&b.cluster, least(other.ordered_ms[i], now_ms) + PACE_MS, now_ms);
+        if (!other.author.len || bytes_equal(other.name, cert->name))
+            continue;
+        spend(&b.limited, other.new_ms + ORDER_WEEK_MS, now_ms);
+        if (bytes_equal(other.author, cert->author))
+            spend(&b.author, other.new_ms + ORDER_WEEK_MS, now_ms);
+    }
+    arena_deinit(&mem);
+    return b;
+}
+
+static bool is_within(struct certificate_row *row, struct budget b, uint32_t max, const char *what,
+                      const char *remedy, struct arena *mem)
+{
+    if (b.used < max)
+        return true;
+    row->next_ms = b.free_ms;
+    row->problem = bytes_str(
+        arena_printf(mem, "the limit of %u %s is reached: %s", (unsigned)max, what, remedy));
+    return false;
+}
+
+/* A retry overrides the budgets of teams. That of the cluster stands for a limit of the CA, so a retry waits for it. */
+static bool fits_budgets(struct site_certificate *cert, const struct state *state, int64_t now_ms,
+                         struct arena *mem)
+{
+    static const char ask[] = "wait, or have an administrator run `kith certs retry`";
+    struct budgets b = count_budgets(cert, state, now_ms);
+    struct certificate_row *row = &cert->row;
+
+    if (cert->author.len && !row->issued_by && !row->retry &&
+        (!is_within(row, b.author, ORDER_AUTHOR_MAX, "new names in a week for one team", ask,
+                    mem) ||
+         !is_within(row, b.limited, ORDER_LIMITED_MAX, "new names in a week for all teams", ask,
+                    mem)))
+        return false;
+    return is_within(row, b.cluster, ORDER_CLUSTER_MAX, "orders in 3 hours",
+                     "Kith waits until the next attempt", mem);
+}
+
+bool order_policy_begin(struct site_certificate *cert, const struct state *state, int64_t now_ms,
+                        struct arena *mem)
+{
+    struct certificate_row *row = &cert->row;
+
+    if (!fits_budgets(cert, state, now_ms, mem))
+        return false;
+    int64_t *times = arena_array(mem, RECENT_MAX, sizeof(*times));
+    uint32_t n = 0;
+
+    for (uint32_t i = row->ordered_ms_n == RECENT_MAX; i < row->ordered_ms_n; i++)
+        times[n++] = row->ordered_ms[i];
+    times[n++] = now_ms;
+    row->ordered_ms = times;
+    row->ordered_ms_n = n;
+    if (!row->issued_by) {
+        row->new_ms = now_ms;
+        row->author = cert->author;
+    }
+    return true;
+}
+
+/* ---- after an order ---- */
+
+/* After the CA has issued a certificate, usable or not: at most 4 a week for a name. 0: it has issued none. */
+static int64_t issued_wait_ms(const struct acme_result *result)
+{
+    return least(most(result->not_after_ms - result->not_before_ms, 0) / 4, 2 * ORDER_DAY_MS);
+}
+
+static int64_t failure_wait_ms(const struct certificate_row *row, const struct acme_result *result,
+                               int64_t now_ms)
+{
+    int64_t wait_ms = backoff_ms(ORDER_BACKOFF_MS, row->failures, ORDER_DAY_MS);
+
+    switch (result->outcome) {
+    case ACME_OUTCOME_NO_LEGO:
+    case ACME_OUTCOME_NOT_STARTED:
+        return backoff_ms(ORDER_MINUTE_MS, row->failures, ORDER_HOUR_MS);
+    case ACME_OUTCOME_INTERRUPTED:
+        return backoff_ms(ORDER_BACKOFF_MS, row->failures - 1, ORDER_DAY_MS);
+    case ACME_OUTCOME_RATE_LIMITED:
+        if (result->retry_ms <= now_ms)
+            return ORDER_DAY_MS;
+        return most(least(result->retry_ms - now_ms, ORDER_WEEK_MS) + ORDER_MINUTE_MS, wait_ms);
+    default:
+        return most(issued_wait_ms(result), wait_ms);
+    }
+}
+
+static void fail(struct certificate_row *row, const struct acme_result *result, int64_t now_ms)
+{
+    row->failures++;
+    int64_t wait_ms = failure_wait_ms(row, result, now_ms);
+
+    row->next_ms = now_ms + wait_ms;
+    if (result->outcome == ACME_OUTCOME_NOT_STARTED && row->ordered_ms_n)
+        row->ordered_ms_n--;
+    if (!row->unreachable_ms)
+        return;
+    /* The check goes on, so that a corrected DNS record takes effect soon. */
+    row->unchecked_ms = now_ms + most(wait_ms, ORDER_HOUR_MS);
+    if (result->outcome != ACME_OUTCOME_RATE_LIMITED && !issued_wait_ms(result))
+        row->next_ms = now_ms + least(wait_ms, ORDER_BACKOFF_MS);
+}
+
+void order_policy_ended(struct certificate_row *row, const struct acme_result *result,
+                        const struct https_settings *s, int64_t now_ms)
+{
+    row->retry = CERTIFICATE_RETRY_NONE;
+    row->outcome = result->outcome;
+    row->error = result->error;
+    if (result->outcome != ACME_OUTCOME_DONE) {
+        fail(row, result, now_ms);
+        return;
+    }
+    row->failures = 0;
+    row->problem = (struct bytes){0};
+    row->unreachable_ms = row->unchecked_ms = 0;
+    row->issued_by = row->directory;
+    row->account = s->account;
+    /* Bounds the orders of a name whose service switches between its own certificate and none. */
+    row->next_ms = now_ms + issued_wait_ms(result);
+}
+
+/* ---- kith certs retry ---- */
+
+static const char *until(const char *text, int64_t at_ms, struct arena *mem)
+{
+    struct buf time = {0};
+
+    civil_print(&time, at_ms);
+    const char *ret = arena_printf(mem, "%s %s", text, buf_cstr(&time));
+
+    buf_deinit(&time);
+    return ret;
+}
+
+static const char *why_no_order(const struct site_certificate *cert, bool force, int64_t now_ms,
+                                struct arena *mem)
+{
+    const struct certificate_row *row = &cert->row;
+
+    if (row->ordered_ms_n == RECENT_MAX && row->ordered_ms[0] > now_ms - ORDER_HOUR_MS)
+        return until(
+            "it was ordered 4 times within an hour, close to the CA's limit: try again after",
+            least(row->ordered_ms[0], now_ms) + ORDER_HOUR_MS, mem);
+    if (force)
+        return NULL;
+    if (now_ms < wanted_ms(cert))
+        return "its certificate is not due for renewal: add --force to replace it";
+    if (row->outcome == ACME_OUTCOME_RATE_LIMITED && row->next_ms > now_ms)
+        return until("the CA has limited the rate: add --force, or wait until", row->next_ms, mem);
+    return NULL;
+}
+
+const char *order_policy_retry(struct site_certificate *cert, bool force, int64_t now_ms,
+                               struct arena *mem)
+{
+    const char *why =
+        certificate_is_ordered(cert) ? why_no_order(cert, force, now_ms, mem) : cert->why_none;
+
+    if (why)
+        return why;
+    cert->row.retry = force ? CERTIFICATE_RETRY_FORCE : CERTIFICATE_RETRY_NOW;
+    if (certificate_is_ordered(cert))
+        cert->row.next_ms = 0;
+    return NULL;
+}

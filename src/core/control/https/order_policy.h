@@ -1,0 +1,42 @@
+#ifndef KITH_CONTROL_ORDER_POLICY_H
+#define KITH_CONTROL_ORDER_POLICY_H
+/*
+ * When a certificate is ordered, and how a result changes its row. All times are wall clock, in milliseconds.
+ *
+ * The numbers stay below the limits of Let's Encrypt: 5 failed validations per name and hour, 5 certificates per
+ * name and week, 50 new ones per domain and week, and 300 orders in 3 hours.
+ */
+#include "core/control/catalog/certificate_rows.h"
+
+#define ORDER_NEVER     INT64_MAX
+#define ORDER_MINUTE_MS INT64_C(60000)
+#define ORDER_HOUR_MS   (60 * ORDER_MINUTE_MS)
+#define ORDER_DAY_MS    (24 * ORDER_HOUR_MS)
+#define ORDER_WEEK_MS   (7 * ORDER_DAY_MS)
+
+#define ORDER_BACKOFF_MS  (15 * ORDER_MINUTE_MS) /* it doubles up to a day */
+#define ORDER_CLUSTER_MAX 150u                   /* orders in 3 hours */
+#define ORDER_AUTHOR_MAX  10u                    /* new names in a week, of one set of roles */
+#define ORDER_LIMITED_MAX 25u                    /* and of all that are no administrators */
+
+/* The next attempt. It may be in the past. */
+int64_t order_policy_due_ms(const struct site_certificate *cert, const struct https_settings *s);
+/* How much longer to wait after a lease has expired, if so many claims in a row had no result. */
+int64_t order_policy_takeover_ms(const struct site_certificate *cert, uint64_t unfinished,
+                                 int64_t now_ms);
+
+/* Takes in the check of a name. True: it is to be ordered now. The row borrows from the result. */
+bool order_policy_checked(struct certificate_row *row, const struct acme_result *result,
+                          int64_t now_ms);
+/* Counts an order in the row. False: a budget is used up, and the row says until when. Texts and lists in mem. */
+bool order_policy_begin(struct site_certificate *cert, const struct state *state, int64_t now_ms,
+                        struct arena *mem);
+/* Takes in the result of an order, but for the certificate itself. The row borrows from the result. */
+void order_policy_ended(struct certificate_row *row, const struct acme_result *result,
+                        const struct https_settings *s, int64_t now_ms);
+
+/* Ends the back-off. Returns NULL, or why it does not, in mem. */
+const char *order_policy_retry(struct site_certificate *cert, bool force, int64_t now_ms,
+                               struct arena *mem);
+
+#endif

@@ -1,0 +1,560 @@
+#include "core/control/https/ordering.h"
+
+#include "core/control/catalog/service_status.h"
+#include "core/control/endpoints/ingress.h"
+#include "core/control/https/certificate_store.h"
+#include "core/control/https/order_policy.h"
+#include "core/control/kv/claiming.h"
+#include "core/control/secrets/sealing.h"
+#include "core/wire/ingress_names.h"
+#include "core/wire/text.h"
+
+#define ASK_AGAIN   (1 * KITH_SEC)
+#define CLAIM_TIME  (10 * KITH_SEC)
+#define RESUME_WAIT (2 * KITH_SEC) /* the row with the result may arrive after the lease */
+#define WRITE_PAUSE (5 * KITH_SEC) /* after a write that failed */
+
+struct pass {
+    struct ordering *o;
+    struct key_store *store; /* NULL while a result is taken in */
+    struct context *c;
+    struct turn *t;
+    struct certificates *all;
+    int64_t now_ms;
+    kith_time at_us;
+    struct arena mem;
+};
+
+static bool is_due(struct pass *p, kith_time at_us)
+{
+    if (at_us > p->t->now_us)
+        p->at_us = kith_time_min(p->at_us, at_us);
+    return at_us <= p->t->now_us;
+}
+
+/* Only for a time that is near enough to matter. */
+static kith_time from_wall(const struct pass *p, int64_t at_ms)
+{
+    return at_ms > p->now_ms + ORDER_DAY_MS ? KITH_NEVER
+                                            : p->t->now_us + (at_ms - p->now_ms) * KITH_MS;
+}
+
+static bool wrote(struct pass *p, int result)
+{
+    if (result != 0)
+        p->o->pause_us = p->t->now_us + WRITE_PAUSE;
+    return result == 0;
+}
+
+static void send(struct pass *p, const struct order_task *task, struct effect_acme e)
+{
+    e.id = task->id;
+    effects_add(p->t->out, &(struct effect){.kind = EFFECT_ACME, .acme = e});
+}
+
+/* Its files stay until the result is on this host's disk. */
+static void release(struct pass *p, struct order_task *task)
+{
+    effects_add(p->t->out, &(struct effect){.kind = EFFECT_ACME,
+                                            .wait = state_unstored(p->t->state),
+                                            .acme = {.id = task->id, .task = ACME_TASK_RELEASE}});
+    task->phase = ORDER_FREE;
+}
+
+/* ---- which host ---- */
+
+static struct ulid note_id(const struct ulid *node, struct arena *mem)
+{
+    return certificate_id(bytes_str(arena_printf(mem, "no lego on %s", ulid_text(node).s)));
+}
+
+struct orderer {
+    const struct member *host;
+    int64_t lacks_ms; /* when it last found no lego; 0: it never did */
+    bool selected;
+};
+
+/* Hosts without lego take turns, so that the first one that gets it is found. */
+static struct orderer elect(const struct context *c, const struct state *state)
+{
+    const struct members *members = c->catalog.members;
+    struct arena mem = {0};
+    struct ingress_settings ingress = ingress_effective(state, &mem);
+    struct orderer best = {0};
+
+    for (const struct member *m = members_first(members); m; m = members_next(members, m)) {
+        if (!m->row || m->row->feature < FEATURE_HTTPS || m->state != MEMBER_STATE_ALIVE ||
+            stills_have(&c->catalog.stills, members, &m->id))
+            continue;
+        struct ulid note = note_id(&m->id, &mem);
+        struct orderer one = {m, certificate_row_get(state, &note, &mem).changed_ms,
+                              ingress_selects(&ingress, m)};
+
+        if (!best.host || one.lacks_ms < best.lacks_ms ||
+            (one.lacks_ms == best.lacks_ms && one.selected && !best.selected))
+            best = one;
+    }
+    arena_deinit(&mem);
+    return best;
+}
+
+bool ordering_lacks_lego(const struct context *c, const struct state *state)
+{
+    return elect(c, state).lacks_ms != 0;
+}
+
+static void note_lego(struct pass *p, bool missing)
+{
+    struct ulid id = note_id(&p->c->self, &p->mem);
+    const struct row *row = state_get(p->t->state, TABLE_ID_CERTIFICATE, ulid_bytes(&id));
+
+    if (missing)
+        (void)wrote(p, certificate_store_put(p->t, &id, (struct certificate_row){0}));
+    else if (row)
+        (void)state_delete(p->t->state, TABLE_ID_CERTIFICATE, ulid_bytes(&id),
+                           row->version.major + 1);
+}
+
+/* ---- leases ---- */
+
+static const struct lease_known *lease_of(const struct catalog *c, const struct ulid *subject)
+{
+    struct slot slot = slot_ordinal(0);
+
+    return leases_find(&c->leases, subject, &slot);
+}
+
+const struct lease_known *ordering_unfinished(const struct catalog *c,
+                                              const struct site_certificate *cert)
+{
+    const struct lease_known *lease = lease_of(c, &cert->id);
+
+    return lease && lease->row.fence > cert->row.fence && cert->source != CERTIFICATE_SECRET &&
+                   cert->source != CERTIFICATE_NONE
+               ? lease
+               : NULL;
+}
+
+static bool holds(const struct pass *p, const struct order_task *task)
+{
+    const struct lease_known *lease = lease_of(&p->c->catalog, &task->subject);
+
+    return lease && ulid_equal(&lease->row.node, &p->c->self) &&
+           ulid_equal(&lease->row.instance, &task->id);
+}
+
+static void prepare_ask(const struct pass *p, struct order_task *task, uint64_t fence,
+                        kith_time at_us)
+{
+    const struct lease_known *lease = lease_of(&p->c->catalog, &task->subject);
+
+    task->ask = (struct lease_row){.node = p->c->self,
+                                   .instance = task->id,
+                                   .number = (lease ? lease->row.number : 0) + 1,
+                                   .fence = fence,
+                                   .lasts_ms = ORDERING_LEASE / KITH_MS};
+    task->ask_us = at_us;
+}
+
+static void claim(struct pass *p, struct order_task *task, uint64_t fence)
+{
+    prepare_ask(p, task, fence, p->t->now_us);
+    task->phase = ORDER_CLAIMING;
+    task->give_up_us = p->t->now_us + CLAIM_TIME;
+}
+
+static void claim_next(struct pass *p, struct order_task *task, const struct site_certificate *cert)
+{
+    const struct lease_known *lease = lease_of(&p->c->catalog, &cert->id);
+
+    claim(p, task,
+          (lease && lease->row.fence > cert->row.fence ? lease->row.fence : cert->row.fence) + 1);
+}
+
+static void ask(struct pass *p, struct order_task *task)
+{
+    struct slot slot = slot_ordinal(0);
+    struct buf key = {0};
+
+    if (!is_due(p, task->ask_us))
+        return;
+    placement_key_put(&key, &task->subject, &slot);
+    claiming_lease(p->store, p->c, p->t, buf_bytes(&key), &task->ask);
+    buf_deinit(&key);
+    task->ask_us = p->t->now_us + ASK_AGAIN;
+    (void)is_due(p, task->ask_us);
+}
+
+/* ---- results ---- */
+
+static void imported(struct pass *p, struct site_certificate *cert,
+                     const struct acme_result *result)
+{
+    struct certificate_row row = cert->row;
+
+    row.source = cert->version;
+    row.refusal = result->error;
+    row.retry = CERTIFICATE_RETRY_NONE;
+    if (result->outcome != ACME_OUTCOME_DONE) {
+        (void)wrote(p, certificate_store_put(p->t, &cert->id, row));
+        return;
+    }
+    row.imported = true;
+    row.name_claim = cert->name_claim;
+    (void)wrote(p, certificate_store_replace(p->c, p->t, &cert->id, row, result));
+}
+
+static kith_time due_us(const struct pass *p, const struct site_certificate *cert)
+{
+    const struct lease_known *lease = ordering_unfinished(&p->c->catalog, cert);
+    kith_time at_us = from_wall(p, order_policy_due_ms(cert, &p->all->settings));
+
+    if (!lease)
+        return at_us;
+    if (ulid_equal(&lease->row.node, &p->c->self)) /* resume() has it */
+        return KITH_NEVER;
+    kith_time free_us =
+        lease_over_us(lease) +
+        order_policy_takeover_ms(cert, lease->row.fence - cert->row.fence, p->now_ms) * KITH_MS;
+
+    return at_us > free_us ? at_us : free_us;
+}
+
+static void checked(struct pass *p, struct order_task *task, struct site_certificate *cert,
+                    const struct acme_result *result)
+{
+    note_lego(p, result->outcome == ACME_OUTCOME_NO_LEGO);
+    if (result->outcome == ACME_OUTCOME_NO_LEGO || due_us(p, cert) > p->t->now_us)
+        return;
+    bool orders = order_policy_checked(&cert->row, result, p->now_ms) &&
+                  order_policy_begin(cert, p->t->state, p->now_ms, &p->mem);
+
+    if (wrote(p, certificate_store_put(p->t, &cert->id, cert->row)) && orders)
+        claim_next(p, task, cert);
+}
+
+static void log_result(struct pass *p, struct bytes name, const struct acme_result *result)
+{
+    if (result->outcome == ACME_OUTCOME_DONE)
+        effect_log(p->t->out, LOG_INFO_, "https: stored " BYTES_FMT, BYTES_ARG(name));
+    else
+        effect_log(p->t->out, LOG_WARN_,
+                   "https: the order for " BYTES_FMT " has failed: " BYTES_FMT, BYTES_ARG(name),
+                   BYTES_ARG(result->error));
+}
+
+/* `cert` NULL: the name was removed meanwhile. It may come back, so the result is kept. A service may also have named
+ * its own certificate meanwhile. The order counts then too, or a team could repeat that to order without a limit. */
+static void ordered(struct pass *p, struct order_task *task, const struct site_certificate *cert,
+                    const struct acme_result *result)
+{
+    struct certificate_row row =
+        cert ? cert->row : certificate_row_get(p->t->state, &task->subject, &p->mem);
+    bool obsolete = !p->all->settings.account || row.directory != task->version;
+    bool has_own = cert && cert->source == CERTIFICATE_SECRET && row.imported;
+    int r;
+
+    task->phase = ORDER_FREE;
+    if (!holds(p, task)) {
+        release(p, task);
+        return;
+    }
+    row.fence = task->ask.fence;
+    if (!obsolete)
+        order_policy_ended(&row, result, &p->all->settings, p->now_ms);
+    if (obsolete || has_own || result->outcome != ACME_OUTCOME_DONE) {
+        r = certificate_store_put(p->t, &task->subject, row);
+    } else {
+        row.imported = false;
+        row.source = 0;
+        r = certificate_store_replace(p->c, p->t, &task->subject, row, result);
+    }
+    if (!wrote(p, r)) /* resume() gets the result again */
+        return;
+    if (!obsolete && !has_own)
+        log_result(p, row.name, result);
+    release(p, task);
+}
+
+void ordering_answered(struct ordering *o, struct context *c, struct turn *t,
+                       struct certificates *all, const struct acme_result *result)
+{
+    struct pass p = {.o = o, .c = c, .t = t, .all = all, .now_ms = t->wall_us / KITH_MS};
+
+    for (struct order_task *task = o->tasks; task < o->tasks + ORDERING_TASKS; task++) {
+        enum order_phase phase = task->phase;
+
+        if (phase == ORDER_FREE || phase == ORDER_CLAIMING || !ulid_equal(&task->id, &result->id))
+            continue;
+        struct site_certificate *cert = certificates_find(all, &task->subject);
+
+        task->phase = ORDER_FREE;
+        if (phase == ORDER_RUNNING)
+            ordered(&p, task, cert, result);
+        else if (phase == ORDER_CHECKING && cert && certificate_is_ordered(cert))
+            checked(&p, task, cert, result);
+        else if (phase == ORDER_IMPORTING && cert && cert->version == task->version)
+            imported(&p, cert, result);
+    }
+    arena_deinit(&p.mem);
+}
+
+/* ---- tasks that have asked for a lease ---- */
+
+/* NULL, or why one of its secrets cannot be opened. */
+static const char *open_secrets(struct pass *p, struct effect_acme *e)
+{
+    const struct https_dns *dns = &e->settings.dns;
+    struct bytes *values = arena_array(&p->mem, dns->secrets_n, sizeof(*values));
+    const char *why = certificate_store_open(&e->pem, p->c, p->t->state, &p->all->account, &p->mem);
+
+    e->credentials = values;
+    if (why)
+        return arena_printf(&p->mem, "the account key %s", why);
+    for (; e->credentials_n < dns->secrets_n; e->credentials_n++) {
+        struct bytes name = dns->secrets[e->credentials_n].value;
+
+        why = sealing_open(&values[e->credentials_n], p->c, p->t->state, name, &p->mem);
+        if (why)
+            return arena_printf(&p->mem, "the secret " BYTES_FMT " %s", BYTES_ARG(name), why);
+    }
+    return NULL;
+}
+
+static void run(struct pass *p, struct order_task *task, const struct site_certificate *cert)
+{
+    struct effect_acme e = {
+        .task = ACME_TASK_ORDER, .name = cert->name, .settings = p->all->settings};
+
+    task->phase = ORDER_RUNNING;
+    task->version = cert->row.directory;
+    if (cert->source == CERTIFICATE_ACCOUNT) {
+        send(p, task, (struct effect_acme){.task = ACME_TASK_ACCOUNT});
+        return;
+    }
+    if (cert->source != CERTIFICATE_DNS)
+        e.settings.dns = (struct https_dns){0};
+    const char *why = open_secrets(p, &e);
+
+    if (why)
+        ordered(p, task, cert,
+                &(struct acme_result){
+                    .outcome = ACME_OUTCOME_NOT_STARTED,
+                    .error = wire_text_make(&p->mem, bytes_str(why), ACME_RESULT_ERROR_MAX)});
+    else
+        send(p, task, e);
+    certificate_store_wipe(e.pem);
+    for (uint32_t i = 0; i < e.credentials_n; i++)
+        certificate_store_wipe(e.credentials[i]);
+}
+
+/* A grant that comes after the task has given up is taken up by resume(). So lego never starts on an old grant. */
+static void advance(struct pass *p, struct order_task *task)
+{
+    const struct lease_known *lease = lease_of(&p->c->catalog, &task->subject);
+    bool decided = lease && lease->row.number >= task->ask.number;
+
+    if (decided && !holds(p, task)) {
+        release(p, task);
+        return;
+    }
+    if (task->phase == ORDER_CLAIMING) {
+        const struct site_certificate *cert = certificates_find(p->all, &task->subject);
+
+        if (is_due(p, task->give_up_us) ||
+            (decided && (!cert || !ordering_unfinished(&p->c->catalog, cert))))
+            task->phase = ORDER_FREE;
+        else if (decided)
+            run(p, task, cert);
+    }
+    if (task->phase == ORDER_FREE)
+        return;
+    if (decided)
+        prepare_ask(p, task, task->ask.fence, p->t->now_us + ORDERING_LEASE / 4);
+    ask(p, task);
+}
+
+/* ---- new tasks ---- */
+
+static struct order_task *free_task(struct ordering *o)
+{
+    for (struct order_task *task = o->tasks; task < o->tasks + ORDERING_TASKS; task++) {
+        if (task->phase == ORDER_FREE)
+            return task;
+    }
+    return NULL;
+}
+
+static bool has_task(const struct ordering *o, const struct ulid *subject)
+{
+    for (const struct order_task *task = o->tasks; task < o->tasks + ORDERING_TASKS; task++) {
+        if (task->phase != ORDER_FREE && ulid_equal(&task->subject, subject))
+            return true;
+    }
+    return false;
+}
+
+static bool has_account(const struct pass *p)
+{
+    return p->all->settings.account && p->all->account.row.account == p->all->settings.account;
+}
+
+static void resume(struct pass *p, const struct site_certificate *cert)
+{
+    const struct lease_known *lease = ordering_unfinished(&p->c->catalog, cert);
+    struct order_task *task = free_task(p->o);
+
+    if (!lease || !task || !ulid_equal(&lease->row.node, &p->c->self) ||
+        has_task(p->o, &cert->id) || (certificate_is_ordered(cert) && !has_account(p)) ||
+        !is_due(p, lease->since_us + RESUME_WAIT))
+        return;
+    *task = (struct order_task){.id = lease->row.instance, .subject = cert->id};
+    claim(p, task, lease->row.fence);
+}
+
+/* A secret that cannot be opened yet is tried again when secrets change. */
+static void start_import(struct pass *p, const struct site_certificate *cert)
+{
+    struct effect_acme e = {.task = ACME_TASK_IMPORT, .name = cert->name};
+    struct order_task *task = free_task(p->o);
+
+    if (!task || has_task(p->o, &cert->id) || due_us(p, cert) > p->t->now_us ||
+        sealing_open(&e.pem, p->c, p->t->state, cert->secret, &p->mem))
+        return;
+    *task =
+        (struct order_task){ORDER_IMPORTING, turn_ulid(p->t), cert->id, .version = cert->version};
+    send(p, task, e);
+    certificate_store_wipe(e.pem);
+}
+
+static void start_account(struct pass *p)
+{
+    const struct site_certificate *account = &p->all->account;
+    struct order_task *task = free_task(p->o);
+
+    if (!task || has_task(p->o, &account->id) || !is_due(p, due_us(p, account)))
+        return;
+    *task = (struct order_task){.id = turn_ulid(p->t), .subject = account->id};
+    claim_next(p, task, account);
+}
+
+/* A name and its wildcard have one TXT record. At some DNS providers, one run of lego replaces another's value. */
+static bool is_record_in_use(struct pass *p, const struct site_certificate *cert)
+{
+    if (cert->source != CERTIFICATE_DNS)
+        return false;
+    struct ulid other = certificate_id(
+        ingress_name_is_wildcard(cert->name)
+            ? ingress_name_parent(cert->name)
+            : bytes_str(arena_printf(&p->mem, "*." BYTES_FMT, BYTES_ARG(cert->name))));
+
+    return has_task(p->o, &other);
+}
+
+/* The one that has waited longest. A new name waits from its claim on, so new names cannot starve renewals. */
+static const struct site_certificate *next_due(struct pass *p)
+{
+    const struct site_certificate *best = NULL;
+    int64_t best_ms = 0;
+
+    for (const struct site_certificate *cert = p->all->items; cert < p->all->items + p->all->n;
+         cert++) {
+        if (!certificate_is_ordered(cert) || has_task(p->o, &cert->id) ||
+            !is_due(p, due_us(p, cert)) || is_record_in_use(p, cert))
+            continue;
+        int64_t since_ms = order_policy_due_ms(cert, &p->all->settings),
+                claimed_ms = ulid_ms(&cert->name_claim);
+
+        since_ms = since_ms > claimed_ms ? since_ms : claimed_ms;
+        if (!best || since_ms < best_ms) {
+            best = cert;
+            best_ms = since_ms;
+        }
+    }
+    return best;
+}
+
+/* Until the CA has issued to this account, one at a time: parallel first orders would each register it. */
+static bool has_room(const struct pass *p)
+{
+    bool busy = false;
+
+    for (const struct order_task *task = p->o->tasks; task < p->o->tasks + ORDERING_TASKS; task++)
+        busy = busy || (task->phase != ORDER_FREE && task->phase != ORDER_IMPORTING);
+    for (const struct site_certificate *cert = p->all->items;
+         busy && cert < p->all->items + p->all->n; cert++)
+        busy = cert->row.issued_by != cert->row.directory ||
+               cert->row.account != p->all->settings.account;
+    return !busy;
+}
+
+static void start_checks(struct pass *p, int64_t lacks_ms)
+{
+    const struct site_certificate *cert;
+    struct order_task *task;
+
+    while ((task = free_task(p->o)) != NULL && has_room(p) && (cert = next_due(p)) != NULL &&
+           is_due(p, from_wall(p, lacks_ms + ORDERING_LEGO / KITH_MS)) &&
+           !certificate_store_try(p->c, p->t->state, &p->all->account)) {
+        bool fetches =
+            cert->source == CERTIFICATE_HTTP && cert->row.retry != CERTIFICATE_RETRY_FORCE;
+
+        *task = (struct order_task){ORDER_CHECKING, turn_ulid(p->t), .subject = cert->id};
+        send(p, task,
+             (struct effect_acme){.task = ACME_TASK_CHECK,
+                                  .name = cert->name,
+                                  .thumbprint = fetches ? p->all->account.row.thumbprint
+                                                        : (struct bytes){0}});
+    }
+}
+
+static void prune(struct pass *p)
+{
+    if (p->t->now_us < p->c->started_us + KITH_HOUR || p->t->now_us < p->o->prune_us)
+        return;
+    p->o->prune_us = p->t->now_us + KITH_HOUR;
+    certificate_store_prune(p->c, p->t, p->all);
+}
+
+static void start_tasks(struct pass *p)
+{
+    bool majority = quorum_lives(quorum_of(&p->c->catalog));
+    struct orderer orderer = elect(p->c, p->t->state);
+    bool elected = orderer.host && ulid_equal(&orderer.host->id, &p->c->self);
+
+    if (majority)
+        resume(p, &p->all->account);
+    for (const struct site_certificate *cert = p->all->items; cert < p->all->items + p->all->n;
+         cert++) {
+        if (majority)
+            resume(p, cert);
+        if (elected && cert->source == CERTIFICATE_SECRET)
+            start_import(p, cert);
+    }
+    if (!elected || !majority)
+        return;
+    if (has_account(p))
+        start_checks(p, orderer.lacks_ms);
+    else
+        start_account(p);
+    prune(p);
+}
+
+kith_time ordering_settle(struct ordering *o, struct key_store *store, struct context *c,
+                          struct turn *t, struct certificates *all)
+{
+    struct pass p = {o, store, c, t, all, .now_ms = t->wall_us / KITH_MS, .at_us = KITH_NEVER};
+
+    if (!c->leaving && is_due(&p, o->pause_us) &&
+        members_feature(c->catalog.members) >= FEATURE_HTTPS)
+        start_tasks(&p);
+    for (struct order_task *task = o->tasks; task < o->tasks + ORDERING_TASKS; task++) {
+        if (task->phase != ORDER_CLAIMING && task->phase != ORDER_RUNNING)
+            continue;
+        advance(&p, task);
+        if (task->phase == ORDER_FREE) /* its place can be used */
+            (void)is_due(&p, t->now_us + CLAIMING_AGAIN);
+    }
+    arena_deinit(&p.mem);
+    return p.at_us;
+}

@@ -1,0 +1,63 @@
+#ifndef KITH_CONTROL_ORDERING_H
+#define KITH_CONTROL_ORDERING_H
+/*
+ * Gets the certificates that are due (order_policy.h), by tasks for the daemon's ACME thread.
+ *
+ * One live host, preferably an ingress host with lego, starts the tasks. That choice only avoids useless work. What
+ * prevents a second order is a lease for the name, which a majority of the voters grants (kv/claiming.h):
+ *
+ * 1. The host checks that the name leads to this cluster.
+ * 2. It takes the lease with the next fence, and renews it while lego runs.
+ * 3. It stores the result with that fence in the name's row. The lease is never given back: it is free for a host that
+ *    has that row, so a host without the result cannot order again.
+ *
+ * A lease whose fence is not in the row is unfinished. Its host goes on with the same run of lego after a restart.
+ * Other hosts wait until it has expired, and then run lego again. lego can neither resume an order nor fetch its
+ * certificate, so only the CA can avoid a second order then: Let's Encrypt returns a pending one of the same account.
+ *
+ * A service's own certificate is validated and copied into the same row, without a lease. So a bad secret never
+ * replaces a working certificate.
+ */
+#include "core/control/catalog/certificate_rows.h"
+#include "core/control/common/context.h"
+
+#define ORDERING_TASKS 4u
+#define ORDERING_LEASE (30 * KITH_SEC)
+#define ORDERING_LEGO  (15 * KITH_SEC) /* between two looks for it, where it is missing */
+
+struct key_store;
+
+struct order_task {
+    enum order_phase {
+        ORDER_FREE,
+        ORDER_IMPORTING,
+        ORDER_CHECKING,
+        ORDER_CLAIMING,
+        ORDER_RUNNING
+    } phase;
+    struct ulid id;
+    struct ulid subject; /* certificate_id() */
+    uint64_t version;    /* of the secret that is imported, or the hash of the CA's URL */
+    struct lease_row ask;
+    kith_time ask_us, give_up_us;
+};
+
+struct ordering { /* a zeroed one is valid and idle */
+    struct order_task tasks[ORDERING_TASKS];
+    kith_time pause_us; /* no task starts before */
+    kith_time prune_us;
+};
+
+/* Returns when to call it again. */
+kith_time ordering_settle(struct ordering *o, struct key_store *store, struct context *c,
+                          struct turn *t, struct certificates *all);
+void ordering_answered(struct ordering *o, struct context *c, struct turn *t,
+                       struct certificates *all, const struct acme_result *result);
+
+/* The lease of an order that has no result yet, or NULL. */
+const struct lease_known *ordering_unfinished(const struct catalog *c,
+                                              const struct site_certificate *cert);
+/* Whether every live host has reported that it has no lego. */
+bool ordering_lacks_lego(const struct context *c, const struct state *state);
+
+#endif

@@ -1,0 +1,20 @@
+#ifndef KITH_CONTROL_SERVING_H
+#define KITH_CONTROL_SERVING_H
+/*
+ * Notifies the mesh thread of the certificates that this host's ingress serves, and of the names for which it answers
+ * challenges. Each key is decrypted and sent once. A host without an ingress decrypts none.
+ */
+#include "core/control/catalog/certificate_rows.h"
+#include "core/control/common/context.h"
+
+struct serving {       /* a zeroed one is valid */
+    struct ulid *sent; /* `stored` of those that the mesh thread has, sorted */
+    uint32_t sent_n;
+    uint64_t hash; /* of the last effect without its keys; 0: it was empty */
+};
+
+void serving_deinit(struct serving *s);
+void serving_update(struct serving *s, const struct context *c, struct turn *t,
+                    const struct certificates *all, bool listens);
+
+#endif

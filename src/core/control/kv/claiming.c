@@ -1,0 +1,182 @@
+#include "core/control/kv/claiming.h"
+
+#include "core/control/common/context.h"
+#include "core/control/host/local.h"
+#include "core/control/kv/control_keys.h"
+#include "core/control/kv/key_store.h"
+#include "core/control/kv/paxos/proposer.h"
+
+/* Nobody waits for what comes of it: the row tells. */
+static void propose(struct key_store *store, struct context *c, struct turn *t,
+                    const struct key_op *ops, uint32_t ops_n)
+{
+    struct buf payload = {0};
+
+    change_keys_encode(&payload, &(struct change_keys){.ops = ops, .ops_n = ops_n});
+    proposer_take(store, c, t, /* in= */ NULL, /* forwarded= */ false, buf_bytes(&payload));
+    buf_deinit(&payload);
+}
+
+static void propose_run(struct key_store *store, struct context *c, struct turn *t,
+                        const struct claim_run *claim)
+{
+    struct buf run = {0};
+
+    job_run_encode(&run, &claim->run);
+    propose(store, c, t,
+            &(struct key_op){.kind = KEY_OP_KIND_CLAIM,
+                             .key = ulid_bytes(&claim->service),
+                             .value = buf_bytes(&run)},
+            1);
+    buf_deinit(&run);
+}
+
+static void propose_lease(struct key_store *store, struct context *c, struct turn *t,
+                          const struct claim_lease *claim)
+{
+    struct lease_row named = claim->row;
+    struct buf values[2] = {{0}};
+
+    named.number = claim->name_number;
+    lease_row_encode(&values[0], &claim->row);
+    lease_row_encode(&values[1], &named);
+    const struct key_op ops[] = {
+        {.kind = KEY_OP_KIND_LEASE, .key = claim->key, .value = buf_bytes(&values[0])},
+        {.kind = KEY_OP_KIND_LEASE, .key = claim->name_key, .value = buf_bytes(&values[1])}};
+
+    propose(store, c, t, ops, claim->name_key.len ? 2 : 1);
+    buf_deinit(&values[0]);
+    buf_deinit(&values[1]);
+}
+
+void claiming_receive(struct key_store *store, struct context *c, struct turn *t,
+                      const struct incoming *in)
+{
+    struct arena mem = {0};
+    struct claim_run claim;
+    struct wire_error err;
+
+    if (claim_run_decode(&claim, in->payload, &mem, &err) == 0 &&
+        catalog_get(&c->catalog, &claim.service))
+        propose_run(store, c, t, &claim);
+    arena_deinit(&mem);
+}
+
+void claiming_receive_lease(struct key_store *store, struct context *c, struct turn *t,
+                            const struct incoming *in)
+{
+    struct arena mem = {0};
+    struct claim_lease claim;
+    struct wire_error err;
+
+    if (claim_lease_decode(&claim, in->payload, &mem, &err) == 0)
+        propose_lease(store, c, t, &claim);
+    arena_deinit(&mem);
+}
+
+/* Who decides; NULL: this peer does. */
+static const struct member *keeper_of(const struct context *c)
+{
+    struct ulid keeper;
+
+    return control_keys_keeper(c, &keeper) && !ulid_equal(&keeper, &c->self)
+               ? members_get(c->catalog.members, &keeper)
+               : NULL;
+}
+
+static void send(struct turn *t, const struct member *keeper, enum wire_kind kind,
+                 const struct buf *payload)
+{
+    post_send(t->post, t->out, member_uri(keeper, ADDR_ROLE_BULK), kind, buf_bytes(payload),
+              /* correlation= */ 0);
+}
+
+static void ask(struct key_store *store, struct context *c, struct turn *t, const struct local *i)
+{
+    struct claim_run claim = {.service = i->service,
+                              .run = {.id = i->id,
+                                      .node = c->self,
+                                      .run_ms = i->run_ms,
+                                      .former = i->run_former,
+                                      .attempt = i->run_attempt,
+                                      .former_attempt = i->run_former_attempt}};
+    const struct member *keeper = keeper_of(c);
+    struct buf out = {0};
+
+    if (!keeper) {
+        propose_run(store, c, t, &claim);
+        return;
+    }
+    claim_run_encode(&out, &claim);
+    send(t, keeper, WIRE_CLAIM_RUN, &out);
+    buf_deinit(&out);
+}
+
+static void send_lease(struct key_store *store, struct context *c, struct turn *t,
+                       const struct claim_lease *claim)
+{
+    const struct member *keeper = keeper_of(c);
+    struct buf out = {0};
+
+    if (keeper) {
+        claim_lease_encode(&out, claim);
+        send(t, keeper, WIRE_CLAIM_LEASE, &out);
+    } else {
+        propose_lease(store, c, t, claim);
+    }
+    buf_deinit(&out);
+}
+
+void claiming_lease(struct key_store *store, struct context *c, struct turn *t, struct bytes key,
+                    const struct lease_row *row)
+{
+    send_lease(store, c, t, &(struct claim_lease){.key = key, .row = *row});
+}
+
+static void ask_lease(struct key_store *store, struct context *c, struct turn *t,
+                      const struct local *i)
+{
+    const struct lease *l = &i->lease;
+    struct claim_lease claim = {.row = l->ask};
+    struct buf key = {0}, name_key = {0};
+
+    placement_key_put(&key, &i->service, &i->slot);
+    placement_key_put(&name_key, &l->name, &i->slot);
+    claim.key = buf_bytes(l->ask.number ? &key : &name_key);
+    if (!l->ask.number) {
+        claim.row.number = l->name_number;
+    } else if (l->name_number) {
+        claim.name_key = buf_bytes(&name_key);
+        claim.name_number = l->name_number;
+    }
+    send_lease(store, c, t, &claim);
+    buf_deinit(&key);
+    buf_deinit(&name_key);
+}
+
+kith_time claiming_settle(struct key_store *store, struct locals *locals, struct context *c,
+                          struct turn *t)
+{
+    kith_time at_us = KITH_NEVER;
+    struct local *i;
+
+    if (!locals->claims)
+        return KITH_NEVER;
+    locals->claims = false;
+    TREE_FOREACH_FROM(i, local_tree, locals_first(locals))
+    {
+        if (i->lease.sends)
+            ask_lease(store, c, t, i);
+        i->lease.sends = false;
+        if (!i->claims)
+            continue;
+        i->claims = false; /* host.h says it again whenever it looks at it */
+        if (t->now_us >= i->claim_us) {
+            i->claim_us = t->now_us + CLAIMING_AGAIN;
+            ask(store, c, t, i);
+        }
+        i->at_us = kith_time_min(i->at_us, i->claim_us);
+        at_us = kith_time_min(at_us, i->claim_us);
+    }
+    return at_us;
+}

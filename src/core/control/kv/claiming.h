@@ -1,0 +1,31 @@
+#ifndef KITH_CONTROL_CLAIMING_H
+#define KITH_CONTROL_CLAIMING_H
+/*
+ * Requests the job runs that this host is to start (catalog/claims.h) from the proposer for keys, which decides with a
+ * majority of the voters (proposer.h). The response is the row, which replicates to every host. Until it arrives, the
+ * request is repeated every CLAIMING_AGAIN; a duplicate request for a run leaves the row unchanged. Leases
+ * (host/lease.h) are requested in the same way, at the times that their module chooses.
+ */
+#include "core/state/turn.h"
+#include "core/wire/gen/service.h"
+
+#define CLAIMING_AGAIN (250 * KITH_MS)
+
+struct context;
+struct key_store;
+struct locals;
+
+/* Returns when to come again. */
+kith_time claiming_settle(struct key_store *store, struct locals *locals, struct context *c,
+                          struct turn *t);
+/* The row of table lease is to be so, whatever the lease is of. */
+void claiming_lease(struct key_store *store, struct context *c, struct turn *t, struct bytes key,
+                    const struct lease_row *row);
+/* Message claim_run, of another host. */
+void claiming_receive(struct key_store *store, struct context *c, struct turn *t,
+                      const struct incoming *in);
+/* Message claim_lease, of another host. */
+void claiming_receive_lease(struct key_store *store, struct context *c, struct turn *t,
+                            const struct incoming *in);
+
+#endif

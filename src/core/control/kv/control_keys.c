@@ -1,0 +1,489 @@
+#include "core/control/kv/control_keys.h"
+
+#include "core/control/catalog/realm_rows.h"
+#include "core/control/catalog/service_status.h"
+#include "core/control/common/context.h"
+#include "core/control/kv/forwarding.h"
+#include "core/control/kv/key_store.h"
+#include "core/control/kv/keyfeed.h"
+#include "core/control/kv/keyops.h"
+#include "core/control/kv/paxos/proposer_decide.h"
+#include "core/control/placement/place.h"
+#include "core/state/owners.h"
+#include "core/wire/text.h"
+#include "lib/base/mem.h"
+#include "lib/base/plant.h"
+
+#include <string.h>
+
+/* Who decides: the first of the living who have a vote, by rendezvous hashing of this. One id for all keys, so that a
+ * transaction is one decision, whichever keys it is about. */
+static const struct ulid keeper_id = {.b = "keys and locks  "};
+
+struct key_lock {
+    struct bytes key; /* owned */
+    struct ulid session, node;
+    kith_time unknown_us; /* since when nothing is known of the session; KITH_NEVER: something is */
+    TREE_ENTRY(key_lock) by_key;
+};
+
+static inline int compare(const struct key_lock *a, const struct key_lock *b)
+{
+    return bytes_compare(a->key, b->key);
+}
+
+TREE_FUNCTIONS(key_locks, key_lock, by_key, compare)
+
+static void drop(struct control_keys *k, struct key_lock *l)
+{
+    TREE_REMOVE(key_locks, &k->locks, l);
+    mem_free((void *)(uintptr_t)l->key.data);
+    mem_free(l);
+}
+
+void control_keys_deinit(struct control_keys *k)
+{
+    struct key_lock *l, *next;
+
+    TREE_FOREACH_SAFE(l, key_locks, &k->locks, next)
+    drop(k, l);
+}
+
+/* ---- what there is ---- */
+
+static void take_lock(struct control_keys *k, const struct row *row)
+{
+    struct key_lock wanted = {.key = row->key};
+    struct key_lock *held = TREE_FIND(key_locks, &k->locks, &wanted);
+    struct lock_row value = {0};
+    struct wire_error err;
+    struct arena mem = {0};
+    bool bad = (row->flags & ROW_TOMBSTONE) || lock_row_decode(&value, row->value, &mem, &err);
+
+    if (bad || ulid_is_zero(&value.session)) {
+        if (held)
+            drop(k, held);
+    } else {
+        if (!held) {
+            held = mem_alloc(sizeof(*held));
+            held->key = bytes_of(mem_copy(row->key.data, row->key.len), row->key.len);
+            TREE_INSERT(key_locks, &k->locks, held);
+        }
+        held->session = value.session;
+        held->node = value.node;
+        held->unknown_us = KITH_NEVER;
+    }
+    arena_deinit(&mem);
+}
+
+void control_keys_row(struct key_store *store, struct context *c, struct turn *t,
+                      const struct row *row)
+{
+    struct control_keys *k = &store->keys;
+    size_t bytes = row->value.len + row->key.len;
+
+    if (row->table == TABLE_ID_LOCK)
+        take_lock(k, row);
+    else {
+        k->room -= k->room > 0;
+        k->room_bytes -= bytes < k->room_bytes ? bytes : k->room_bytes;
+    }
+    acceptor_row(store, t);
+    keyfeed_touch(&store->keyfeed, TABLE_ID_KEY, row->key);
+    k->look = c->dirty = true;
+}
+
+void control_keys_start(struct key_store *store, struct turn *t)
+{
+    struct row row = {0};
+
+    while (state_walk(t->state, TABLE_ID_LOCK, &row))
+        take_lock(&store->keys, &row);
+    store->keys.look = true;
+    if (store->keyfeed.on)
+        keyfeed_begin(store, t);
+}
+
+void control_keys_member(struct key_store *store, struct turn *t, const struct ulid *node)
+{
+    const struct row *row = state_first(t->state, TABLE_ID_SESSION, ulid_bytes(node));
+
+    for (; row; row = state_next(t->state, row, ulid_bytes(node)))
+        keyfeed_touch(&store->keyfeed, TABLE_ID_SESSION, row->key);
+    store->keys.look = store->sessions.look = true;
+    store->voting.looked = false;
+}
+
+/* ---- locks whose session has ended ---- */
+
+static bool has_ended(struct key_store *store, struct context *c, struct turn *t,
+                      struct key_lock *l)
+{
+    struct buf key = {0};
+    struct session_row value;
+    struct ulid node;
+    const struct session_place *counts =
+        session_places_find(&store->sessions.places, &l->session, &c->self).counts;
+
+    /* The voters need a row that ends it, which follows the death of its host in a moment (orphans.h). */
+    if (sessions_valid(store, c, t, &l->session, &node, &value) ||
+        (counts && !counts->ended && renewals_are_confirmed(c))) {
+        l->unknown_us = KITH_NEVER;
+        return false;
+    }
+    instance_key_put(&key, &l->node, &l->session);
+    bool known = state_held(t->state, TABLE_ID_SESSION, buf_bytes(&key)) != NULL;
+
+    buf_deinit(&key);
+    if (known)
+        return true;
+    if (l->unknown_us == KITH_NEVER)
+        l->unknown_us = t->now_us;
+    return t->now_us >= l->unknown_us + SESSION_UNKNOWN;
+}
+
+bool control_keys_is_keeper(const struct context *c)
+{
+    struct ulid node;
+
+    return c->catalog.voters.stamp ? control_keys_keeper(c, &node) && ulid_equal(&node, &c->self)
+                                   : place_coordinates(&c->catalog, &keeper_id);
+}
+
+bool control_keys_keeper(const struct context *c, struct ulid *ret)
+{
+    return place_voter(&c->catalog, &keeper_id, ret);
+}
+
+/* With the rows that show that its session has ended, for the voters (renewals.h). */
+static void end_lock(struct key_store *store, struct context *c, struct turn *t,
+                     const struct key_lock *l)
+{
+    struct key_op op = {.kind = KEY_OP_KIND_END_LOCK, .key = l->key, .session = l->session};
+    struct bytes records[2];
+    struct change_keys request = {
+        .ops = &op, .ops_n = 1, .strict = renewals_are_confirmed(c), .records = records};
+    struct buf payload = {0}, key = {0};
+
+    instance_key_put(&key, &l->node, &l->session);
+    owners_sign(t->state);
+    const struct row *rows[] = {state_held(t->state, TABLE_ID_SESSION, buf_bytes(&key)),
+                                sessions_find(store, c, t, &l->session)};
+
+    for (size_t i = 0; i < 2; i++) {
+        if (rows[i])
+            records[request.records_n++] = rows[i]->record;
+    }
+    change_keys_encode(&payload, &request);
+    proposer_take(store, c, t, /* in= */ NULL, /* forwarded= */ false, buf_bytes(&payload));
+    buf_deinit(&payload);
+    buf_deinit(&key);
+}
+
+kith_time control_keys_settle(struct key_store *store, struct context *c, struct turn *t)
+{
+    struct control_keys *k = &store->keys;
+    struct key_lock *l;
+    bool again = false;
+
+    if (TREE_EMPTY(&k->locks))
+        return KITH_NEVER;
+    if (!k->look && t->now_us < k->look_us)
+        return k->look_us;
+    /* What is being ended now is not asked for once more with each row that comes. */
+    if (t->now_us < k->look_us && k->look_us != KITH_NEVER)
+        return k->look_us;
+    k->look = false;
+    k->look_us = KITH_NEVER;
+    if (!control_keys_is_keeper(c))
+        return KITH_NEVER;
+    TREE_FOREACH (l, key_locks, &k->locks) {
+        if (has_ended(store, c, t, l)) {
+            end_lock(store, c, t, l);
+            again = true;
+        }
+        again = again || l->unknown_us != KITH_NEVER;
+    }
+    if (again)
+        k->look_us = t->now_us + KEYS_LOOK;
+    return k->look_us;
+}
+
+/* ---- room ---- */
+
+static void count_room(struct key_store *store, struct turn *t)
+{
+    struct row row = {0};
+    uint32_t keys = 0;
+    size_t bytes = 0;
+
+    while (state_walk(t->state, TABLE_ID_KEY, &row)) {
+        keys++;
+        bytes += row.value.len + row.key.len;
+    }
+    store->keys.room = keys < KEYS_MAX ? KEYS_MAX - keys : 0;
+    store->keys.room_bytes = bytes < KEYS_BYTES_MAX ? KEYS_BYTES_MAX - bytes : 0;
+    store->keys.counted_us = t->now_us;
+}
+
+static bool has_room(struct key_store *store, struct turn *t, const struct change_keys *request)
+{
+    struct control_keys *k = &store->keys;
+    size_t bytes = 0;
+    bool adds = false;
+
+    for (uint32_t i = 0; i < request->ops_n; i++) {
+        const struct key_op *op = &request->ops[i];
+
+        adds = adds || op->kind == KEY_OP_KIND_SET || op->kind == KEY_OP_KIND_CAS ||
+               op->kind == KEY_OP_KIND_LOCK;
+        bytes += op->value.len + op->key.len;
+    }
+    if (!adds)
+        return true;
+    bool fits = k->room > request->ops_n && k->room_bytes > bytes;
+
+    if (!fits && (k->counted_us == 0 || t->now_us >= k->counted_us + KEYS_COUNT)) {
+        count_room(store, t);
+        fits = k->room > request->ops_n && k->room_bytes > bytes;
+    }
+    return fits;
+}
+
+/* ---- plain writes ---- */
+
+static int put(struct turn *t, const struct key_op *op, struct arena *mem)
+{
+    struct key_view held = key_view_read(t, op->key, mem);
+    struct key_row row = {.value = op->value, .flags = op->flags};
+    struct buf value = {0};
+
+    if (held.there)
+        row.created = held.row.created ? held.row.created : held.stamp;
+    key_row_encode(&value, &row);
+    int r = state_put(t->state, TABLE_ID_KEY, op->key, buf_bytes(&value), /* major= */ 0,
+                      /* expires_ms= */ 0);
+
+    buf_deinit(&value);
+    return r;
+}
+
+/* Also a key that this host lacks: an earlier write of it may not have arrived yet. */
+static int erase(struct turn *t, struct bytes key)
+{
+    if (PLANTED(PLANT_DELETE_SKIPPED) && !state_get(t->state, TABLE_ID_KEY, key))
+        return 0;
+    return state_delete_unseen(t->state, TABLE_ID_KEY, key);
+}
+
+static int erase_tree(struct turn *t, struct bytes prefix)
+{
+    const struct row *row = state_first(t->state, TABLE_ID_KEY, prefix), *next;
+    int r = 0;
+
+    for (; r == 0 && row; row = next) {
+        next = state_next(t->state, row,
+                          prefix); /* `row` is in no order any more once it is deleted */
+        r = erase(t, row->key);
+    }
+    return r;
+}
+
+static int write(struct turn *t, const struct key_op *op, struct arena *mem)
+{
+    switch (op->kind) {
+    case KEY_OP_KIND_SET:
+        return put(t, op, mem);
+    case KEY_OP_KIND_DELETE:
+        return erase(t, op->key);
+    default:
+        return erase_tree(t, op->key);
+    }
+}
+
+static void write_here(struct key_store *store, struct turn *t, const struct incoming *in,
+                       const struct key_op *op, struct arena *mem)
+{
+    struct keys_changed changed = {.done = true, .told = keys_fed(store)};
+    struct buf out = {0};
+    struct key_info info;
+
+    if (write(t, op, mem) != 0) {
+        turn_fail(
+            t, in, FAIL_CODE_NOT_READY,
+            "this host cannot write now (is its clock ahead?): try again, or use another host");
+        return;
+    }
+    if (op->kind == KEY_OP_KIND_SET) {
+        struct key_view now = key_view_read(t, op->key, mem);
+
+        info = key_view_info(&now, /* value= */ false);
+        changed.results = &info;
+        changed.results_n = 1;
+    }
+    keys_changed_encode(&out, &changed);
+    turn_reply(t, in, WIRE_KEYS_CHANGED, buf_bytes(&out), state_unstored(t->state));
+    buf_deinit(&out);
+}
+
+/* ---- requests ---- */
+
+static bool is_locked(const struct key_store *store, const struct key_op *op)
+{
+    struct key_lock wanted = {.key = op->key};
+    const struct key_lock *l =
+        TREE_FROM(key_locks, (struct key_locks *)(uintptr_t)&store->keys.locks, &wanted);
+
+    if (!l || op->kind == KEY_OP_KIND_SET)
+        return false;
+    return op->kind == KEY_OP_KIND_DELETE_TREE ? bytes_starts(l->key, op->key)
+                                               : bytes_equal(l->key, op->key);
+}
+
+/* One write that asks for nothing first. What is locked is deleted with its lock, by the proposer. */
+static bool is_plain(const struct key_store *store, const struct change_keys *request)
+{
+    const struct key_op *op = request->ops;
+
+    return request->ops_n == 1 && !request->strict && !is_locked(store, op) &&
+           (op->kind == KEY_OP_KIND_SET || op->kind == KEY_OP_KIND_DELETE ||
+            op->kind == KEY_OP_KIND_DELETE_TREE);
+}
+
+/* NULL: it can be read. */
+static const char *refusal(const struct context *c, const struct change_keys *request)
+{
+    size_t bytes = 0, value_max = KEY_OP_VALUE_MAX;
+
+    if (members_feature(c->catalog.members) < FEATURE_VALUES)
+        value_max = KEYS_VALUE_EARLIER;
+
+    for (uint32_t i = 0; i < request->ops_n; i++) {
+        const struct key_op *op = &request->ops[i];
+        bool tree = op->kind == KEY_OP_KIND_GET_TREE || op->kind == KEY_OP_KIND_DELETE_TREE;
+
+        bytes += op->value.len;
+        if (op->value.len > value_max)
+            return "hosts with an earlier version of Kith accept values of at most 64 KiB: upgrade them first";
+        if ((op->key.len == 0 && !tree) || !wire_text_ok(op->key))
+            return "a key is 1 to 255 bytes of UTF-8";
+        if (op->kind == 0 || op->kind >= KEY_OP_KIND_END_LOCK)
+            return "there is no such operation on keys";
+    }
+    if (request->ops_n == 0)
+        return "the transaction has no operations";
+    if (bytes > KEY_OP_VALUE_MAX)
+        return "all values of one transaction are 512 KiB at most";
+    return NULL;
+}
+
+/* Another cluster writes one of these keys (catalog/realm_rows.h); NULL: none does. */
+static const char *elsewhere(const struct turn *t, const struct change_keys *request,
+                             struct arena *mem)
+{
+    struct realm realm;
+
+    for (uint32_t i = 0; i < request->ops_n; i++) {
+        const struct key_op *op = &request->ops[i];
+        bool reads = op->kind >= KEY_OP_KIND_GET && op->kind <= KEY_OP_KIND_CHECK_NOT_EXISTS;
+
+        if (!reads && realm_rows_rest_key(t->state, op->key, op->kind == KEY_OP_KIND_DELETE_TREE,
+                                          &realm, mem))
+            return arena_printf(mem,
+                                "these keys belong to the realm " BYTES_FMT
+                                ", which is now active in the cluster " BYTES_FMT,
+                                BYTES_ARG(realm.name), BYTES_ARG(realm.row.bridge));
+    }
+    return NULL;
+}
+
+/* The proposer may not have heard of a session that was just opened. */
+static void name_sessions(struct key_store *store, struct context *c, struct turn *t,
+                          struct change_keys *request, struct arena *mem)
+{
+    struct bytes *records = arena_array(mem, request->ops_n, sizeof(*records));
+
+    request->records_n = 0;
+    for (uint32_t i = 0; i < request->ops_n; i++) {
+        const struct ulid *id = &request->ops[i].session;
+
+        if (ulid_is_zero(id))
+            continue;
+        owners_sign(t->state);
+        const struct row *row = sessions_find(store, c, t, id);
+
+        if (row)
+            records[request->records_n++] = row->record;
+    }
+    request->records = records;
+}
+
+/* A proposer of an older release knows the indexes of clients as stamps only. */
+static void name_stamps(struct turn *t, struct change_keys *request, struct arena *mem)
+{
+    struct key_op *ops = arena_array(mem, request->ops_n, sizeof(*ops));
+
+    memcpy(ops, request->ops, request->ops_n * sizeof(*ops));
+    for (uint32_t i = 0; i < request->ops_n; i++) {
+        struct key_view held;
+
+        if (!ops[i].index)
+            continue;
+        held = key_view_read(t, ops[i].key, mem);
+        if (key_view_has_index(&held, ops[i].index))
+            ops[i].index = key_view_info(&held, /* value= */ false).index;
+    }
+    request->ops = ops;
+}
+
+static void to_keeper(struct key_store *store, struct context *c, struct turn *t,
+                      const struct incoming *in, struct change_keys *request, struct arena *mem)
+{
+    struct buf payload = {0};
+    struct ulid node;
+
+    name_sessions(store, c, t, request, mem);
+    name_stamps(t, request, mem);
+    change_keys_encode(&payload, request);
+    /* Only the founder can name the seeds that the cluster waits for. */
+    bool founding = voters_stage(&c->catalog) == FIRST_START_WAITS && t->first_start->founder;
+
+    if (founding || !control_keys_keeper(c, &node) || ulid_equal(&node, &c->self))
+        proposer_take(store, c, t, in, /* forwarded= */ false, buf_bytes(&payload));
+    else
+        forwarding_send(store, c, t, in, &node, WIRE_CHANGE_KEYS, buf_bytes(&payload));
+    buf_deinit(&payload);
+}
+
+static void fail(struct turn *t, const struct incoming *in, bool forwarded, enum fail_code code,
+                 const char *text)
+{
+    proposer_fail_one(t, in->route, in->envelope->correlation, forwarded, code, text);
+}
+
+void control_keys_change(struct key_store *store, struct context *c, struct turn *t,
+                         const struct incoming *in, bool forwarded)
+{
+    struct arena mem = {0};
+    struct change_keys request;
+    struct wire_error err;
+    const char *why = NULL;
+
+    if (change_keys_decode(&request, in->payload, &mem, &err))
+        fail(t, in, forwarded, FAIL_CODE_BAD_REQUEST, err.field);
+    else if ((why = refusal(c, &request)) != NULL)
+        fail(t, in, forwarded, FAIL_CODE_BAD_REQUEST, why);
+    else if (ulid_is_zero(&t->post->cluster))
+        fail(t, in, forwarded, FAIL_CODE_NOT_READY, "this host has not joined a cluster yet");
+    else if ((why = elsewhere(t, &request, &mem)) != NULL)
+        fail(t, in, forwarded, FAIL_CODE_REJECTED, why);
+    else if (!has_room(store, t, &request))
+        fail(t, in, forwarded, FAIL_CODE_REJECTED, "the key-value store is full: delete some keys");
+    else if (forwarded)
+        proposer_take(store, c, t, in, forwarded, in->payload);
+    else if (is_plain(store, &request))
+        write_here(store, t, in, request.ops, &mem);
+    else
+        to_keeper(store, c, t, in, &request, &mem);
+    arena_deinit(&mem);
+}

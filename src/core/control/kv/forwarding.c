@@ -1,0 +1,177 @@
+#include "core/control/kv/forwarding.h"
+
+#include "core/control/catalog/service_status.h"
+#include "core/control/common/context.h"
+#include "core/control/kv/key_store.h"
+#include "core/control/kv/keyfeed.h"
+#include "core/wire/text.h"
+#include "lib/base/mem.h"
+
+uint64_t forwarding_first(const struct turn *t)
+{
+    uint64_t first = 0;
+
+    for (unsigned i = 8; i < sizeof(t->post->boot.b); i++) /* its random part */
+        first = first << 8 | t->post->boot.b[i];
+    return first >> 4;
+}
+
+void forwardings_deinit(struct forwardings *h)
+{
+    mem_free(h->items);
+}
+
+void forwarding_send(struct key_store *store, struct context *c, struct turn *t,
+                     const struct incoming *in, const struct ulid *node, enum wire_kind kind,
+                     struct bytes payload)
+{
+    struct forwardings *h = &store->handovers;
+    const struct member *m = members_get(c->catalog.members, node);
+    struct bytes uri = m ? member_uri(m, ADDR_ROLE_BULK) : (struct bytes){0};
+    struct forward request = {
+        .kind = (uint16_t)kind,
+        .payload = payload,
+        .principal_kind = in->who.kind,
+        .principal_name = wire_text_clip(in->who.name, FORWARD_PRINCIPAL_NAME_MAX),
+    };
+    struct buf out = {0};
+
+    if (!uri.len || h->count == HANDOVERS_MAX) {
+        turn_fail(t, in, uri.len ? FAIL_CODE_BUSY : FAIL_CODE_NOT_READY,
+                  uri.len ? "too many requests are waiting for other hosts: try again"
+                          : "the host that coordinates this is unreachable");
+        return;
+    }
+    if (!h->items) {
+        h->items = mem_alloc(HANDOVERS_MAX * sizeof(*h->items));
+        h->last = forwarding_first(t);
+    }
+    h->items[h->count++] = (struct forwarding){.number = FORWARDING_FIRST + ++h->last,
+                                               .node = *node,
+                                               .kind = kind,
+                                               .route = in->route,
+                                               .correlation = in->envelope->correlation,
+                                               .until_us = t->now_us + FORWARDING_TIME};
+    forward_encode(&out, &request);
+    uint64_t before = effects_wait(t->out, state_unstored(t->state));
+
+    post_send(t->post, t->out, uri, WIRE_FORWARD, buf_bytes(&out), FORWARDING_FIRST + h->last);
+    effects_wait(t->out, before);
+    buf_deinit(&out);
+    c->dirty = true;
+}
+
+/* ---- answers ---- */
+
+/* At once: it is on the disks of those who decided it. */
+static void reply(struct turn *t, const struct forwarding *h, enum wire_kind kind,
+                  struct bytes payload)
+{
+    struct envelope envelope = {.correlation = h->correlation};
+    struct incoming in = {.envelope = &envelope, .route = h->route};
+
+    turn_reply(t, &in, kind, payload, 0);
+}
+
+/* The client is told with which message HTTP has it, and none of the records. */
+static void reply_changed(struct key_store *store, struct turn *t, const struct forwarding *h,
+                          struct bytes payload)
+{
+    struct keys_changed changed;
+    struct arena mem = {0};
+    struct wire_error err;
+    struct buf out = {0};
+
+    if (keys_changed_decode(&changed, payload, &mem, &err) == 0) {
+        for (uint32_t i = 0; i < changed.records_n; i++)
+            (void)state_merge(t->state, changed.records[i]);
+        changed.told = keys_fed(store);
+        changed.records_n = 0;
+        keys_changed_encode(&out, &changed);
+        reply(t, h, WIRE_KEYS_CHANGED, buf_bytes(&out));
+    }
+    buf_deinit(&out);
+    arena_deinit(&mem);
+}
+
+static void reply_as_is(struct turn *t, const struct forwarding *h, uint32_t kind,
+                        struct bytes payload)
+{
+    if (kind == WIRE_FAILED || kind == WIRE_SESSION_TOLD || kind == WIRE_BRIDGE_PROBED)
+        reply(t, h, (enum wire_kind)kind, payload);
+}
+
+static uint32_t find(const struct forwardings *h, uint64_t number)
+{
+    uint32_t k = 0;
+
+    while (k < h->count && h->items[k].number != number)
+        k++;
+    return k;
+}
+
+bool forwarding_receive(struct key_store *store, struct turn *t, const struct incoming *in)
+{
+    struct forwardings *h = &store->handovers;
+    uint32_t k = find(h, in->envelope->correlation);
+    struct forwarded answer;
+    struct arena mem = {0};
+    struct wire_error err;
+
+    if (in->envelope->correlation < FORWARDING_FIRST)
+        return false;
+    if (k < h->count && in->who.kind == PRINCIPAL_KIND_NODE &&
+        ulid_equal(&in->who.id, &h->items[k].node) &&
+        forwarded_decode(&answer, in->payload, &mem, &err) == 0) {
+        struct forwarding one = h->items[k];
+
+        h->items[k] = h->items[--h->count];
+        if (answer.kind == WIRE_KEYS_CHANGED)
+            reply_changed(store, t, &one, answer.payload);
+        else
+            reply_as_is(t, &one, answer.kind, answer.payload);
+    }
+    arena_deinit(&mem);
+    return true;
+}
+
+void forwarding_member(struct key_store *store, struct context *c, const struct turn *t,
+                       const struct ulid *node)
+{
+    struct forwardings *h = &store->handovers;
+
+    for (uint32_t k = 0; k < h->count && !node_lives(&c->catalog, node); k++) {
+        if (ulid_equal(&h->items[k].node, node))
+            h->items[k].until_us = kith_time_min(h->items[k].until_us, t->now_us + FORWARDING_LAST);
+    }
+}
+
+static void give_up(struct turn *t, const struct forwarding *h)
+{
+    struct envelope envelope = {.correlation = h->correlation};
+    struct incoming in = {.envelope = &envelope, .route = h->route};
+
+    if (h->kind == WIRE_RENEW_SESSION)
+        turn_fail(t, &in, FAIL_CODE_NOT_READY,
+                  "the session's host did not respond in time: try again");
+    else
+        turn_fail(
+            t, &in, FAIL_CODE_UNCONFIRMED,
+            "the coordinating host did not respond in time: the change may have been applied; check before you repeat it");
+}
+
+kith_time forwarding_settle(struct key_store *store, struct turn *t)
+{
+    struct forwardings *h = &store->handovers;
+    kith_time at_us = KITH_NEVER;
+
+    for (uint32_t k = h->count; k-- > 0;) {
+        if (t->now_us < h->items[k].until_us) {
+            at_us = kith_time_min(at_us, h->items[k].until_us);
+            continue;
+        }
+        give_up(t, &h->items[k]);
+        h->items[k] = h->items[--h->count];
+    }
+    return at_us;
+}

@@ -1,0 +1,123 @@
+#include "core/control/kv/grants.h"
+
+#include "core/control/services/claims.h"
+#include "core/state/state.h"
+#include "core/wire/gen/batch.h"
+
+#include <string.h>
+
+/* A host wants to start a run of a job. */
+static const char *claim(struct grants *g, struct turn *t, const struct key_op *op,
+                         struct arena *mem)
+{
+    struct job_run run;
+    struct wire_error err;
+    struct ulid service;
+
+    if (op->key.len != sizeof(service.b) || job_run_decode(&run, op->value, mem, &err))
+        return "that is not a valid job run";
+    memcpy(service.b, op->key.data, sizeof(service.b));
+    if (!g->claims_read)
+        g->claims = claims_read(t->state, &service, mem);
+    g->claims_read = true;
+    if (claims_take(&g->claims, &run, t->wall_us / KITH_MS, mem))
+        g->claims_changed = true;
+    return NULL;
+}
+
+/* A host wants the lease of a slot. Whoever asks knows the row that it takes the place of. */
+static const char *take_lease(struct grants *g, struct turn *t, const struct key_op *op,
+                              struct arena *mem)
+{
+    const struct row *row = state_get(t->state, TABLE_ID_LEASE, op->key);
+    struct lease_row want, is = {0};
+    struct wire_error err;
+
+    if (lease_row_decode(&want, op->value, mem, &err) ||
+        (row && lease_row_decode(&is, row->value, mem, &err)))
+        return "that is not a valid lease";
+    if (want.number != is.number + 1) /* an error, so that the claim's other row stays too */
+        return "the lease has changed";
+    g->lease = want;
+    g->lease_changed = true;
+    return NULL;
+}
+
+/* A cluster wants to join by an invitation: the first one does. */
+static const char *join(struct grants *g, struct turn *t, const struct key_op *op,
+                        struct arena *mem)
+{
+    const struct row *row = state_get(t->state, TABLE_ID_BRIDGE, op->key);
+    struct bridge_row want, is;
+    struct wire_error err;
+
+    if (bridge_row_decode(&want, op->value, mem, &err))
+        return "that is not a valid bridge";
+    if (g->joined || !row || bridge_row_decode(&is, row->value, mem, &err) || is.ended_ms ||
+        !ulid_is_zero(&is.cluster) || key32_compare(&is.invite, &want.invite) != 0)
+        return NULL;
+    g->bridge = want;
+    g->joined = true;
+    return NULL;
+}
+
+/* An executor has decided, by the row that it takes the place of. */
+static const char *decide(struct grants *g, struct turn *t, const struct key_op *op,
+                          struct arena *mem)
+{
+    const struct row *row = state_get(t->state, TABLE_ID_DECISION, op->key);
+    struct decision_row want, is = {0};
+    struct wire_error err;
+
+    if (decision_row_decode(&want, op->value, mem, &err) ||
+        (row && decision_row_decode(&is, row->value, mem, &err)))
+        return "that is not a valid decision";
+    if (want.number == is.number + 1 && !g->decision.len)
+        g->decision = arena_bytes(mem, op->value);
+    return NULL;
+}
+
+const char *grants_take(struct grants *g, struct turn *t, const struct key_op *op,
+                        struct arena *mem)
+{
+    switch (op->kind) {
+    case KEY_OP_KIND_CLAIM:
+        return claim(g, t, op, mem);
+    case KEY_OP_KIND_LEASE:
+        return take_lease(g, t, op, mem);
+    case KEY_OP_KIND_DECIDE:
+        return decide(g, t, op, mem);
+    default:
+        return join(g, t, op, mem);
+    }
+}
+
+uint32_t grants_changed(const struct grants *g)
+{
+    return g ? (uint32_t)g->claims_changed + g->lease_changed + g->joined + (g->decision.len > 0)
+             : 0;
+}
+
+uint32_t grants_rows(const struct grants *g, struct grant_row ret[GRANTS_ROWS])
+{
+    uint32_t n = 0;
+
+    memset(ret, 0, GRANTS_ROWS * sizeof(*ret));
+    if (g->claims_changed) {
+        ret[n].table = TABLE_ID_JOB;
+        job_row_encode(&ret[n++].value, &g->claims);
+    }
+    if (g->lease_changed) {
+        ret[n].table = TABLE_ID_LEASE;
+        lease_row_encode(&ret[n++].value, &g->lease);
+    }
+    if (g->decision.len) {
+        ret[n].table = TABLE_ID_DECISION;
+        buf_append(&ret[n++].value, g->decision.data, g->decision.len);
+    }
+    if (g->joined) {
+        ret[n].table = TABLE_ID_BRIDGE;
+        bridge_row_encode(&ret[n++].value, &g->bridge);
+    }
+    return n;
+}

@@ -1,0 +1,24 @@
+#ifndef KITH_CONTROL_KEY_STORE_H
+#define KITH_CONTROL_KEY_STORE_H
+/* Keys, locks and sessions: the interdependent parts of this directory. */
+#include "core/control/kv/control_keys.h"
+#include "core/control/kv/forwarding.h"
+#include "core/control/kv/keyfeed.h"
+#include "core/control/kv/paxos/acceptor.h"
+#include "core/control/kv/paxos/proposer.h"
+#include "core/control/kv/paxos/voting.h"
+#include "core/control/kv/renewals.h"
+#include "core/control/kv/sessions.h"
+
+struct key_store { /* a zeroed one is valid and empty */
+    struct control_keys keys;
+    struct keyfeed keyfeed;
+    struct proposer keeper; /* what this peer decides about keys */
+    struct voting voting;   /* who decides with it */
+    struct acceptor holder; /* what it holds of what proposers decide */
+    struct sessions sessions;
+    struct renewals renewals;
+    struct forwardings handovers; /* requests that other peers answer */
+};
+
+#endif

@@ -1,0 +1,155 @@
+#include "core/control/kv/keyfeed.h"
+
+#include "core/auth/rolebook.h"
+#include "core/control/common/context.h"
+#include "core/control/kv/key_store.h"
+#include "core/control/kv/keyops.h"
+#include "core/state/state.h"
+#include "lib/base/mem.h"
+
+#include <string.h>
+
+struct keyfeed_name {
+    enum table_id table;
+    struct bytes key; /* owned */
+    TREE_ENTRY(keyfeed_name) by_key;
+};
+
+static inline int compare(const struct keyfeed_name *a, const struct keyfeed_name *b)
+{
+    if (rolebook_has_table(a->table) != rolebook_has_table(b->table))
+        return rolebook_has_table(a->table) ? -1 : 1;
+    if (a->table != b->table)
+        return a->table < b->table ? -1 : 1;
+    return bytes_compare(a->key, b->key);
+}
+
+TREE_FUNCTIONS(keyfeed_names, keyfeed_name, by_key, compare)
+
+static void drop(struct keyfeed *f, struct keyfeed_name *n)
+{
+    TREE_REMOVE(keyfeed_names, &f->names, n);
+    mem_free((void *)(uintptr_t)n->key.data);
+    mem_free(n);
+}
+
+void keyfeed_deinit(struct keyfeed *f)
+{
+    struct keyfeed_name *n, *next;
+
+    TREE_FOREACH_SAFE(n, keyfeed_names, &f->names, next)
+    drop(f, n);
+}
+
+void keyfeed_touch(struct keyfeed *f, enum table_id table, struct bytes key)
+{
+    struct keyfeed_name wanted = {.table = table, .key = key};
+
+    if (!f->on || TREE_FIND(keyfeed_names, &f->names, &wanted))
+        return;
+    struct keyfeed_name *n = mem_alloc(sizeof(*n));
+
+    n->table = table;
+    n->key = bytes_of(mem_copy(key.data, key.len), key.len);
+    TREE_INSERT(keyfeed_names, &f->names, n);
+}
+
+void keyfeed_begin(struct key_store *store, struct turn *t)
+{
+    static const enum table_id tables[] = {TABLE_ID_ROLE,      TABLE_ID_TOKEN, TABLE_ID_LOGIN,
+                                           TABLE_ID_APP_TOKEN, TABLE_ID_STACK, TABLE_ID_KEY,
+                                           TABLE_ID_SESSION};
+    struct keyfeed *f = &store->keyfeed;
+
+    f->anew = true;
+    f->whole = false;
+    for (size_t i = 0; i < sizeof(tables) / sizeof(tables[0]); i++) {
+        struct row row = {0};
+
+        while (state_walk(t->state, tables[i], &row))
+            keyfeed_touch(f, tables[i], row.key);
+    }
+}
+
+static struct told_key tell_key(struct turn *t, struct bytes key, struct arena *mem)
+{
+    struct key_view v = key_view_read(t, key, mem);
+
+    return (struct told_key){.gone = !v.there, .info = key_view_info(&v, /* value= */ true)};
+}
+
+static struct told_session tell_session(struct key_store *store, struct context *c, struct turn *t,
+                                        struct bytes key, struct arena *mem)
+{
+    struct told_session s = {.gone = true};
+
+    memcpy(s.id.b, key.data + sizeof(s.node.b), sizeof(s.id.b));
+    if (sessions_read(store, c, t, &s.id, &s.node, &s.session, mem))
+        s.gone = !session_lives(c, &s.node, &s.session);
+    return s;
+}
+
+/* The token of an instance on a host that is lost may count no longer although its row is there. */
+static struct told_access tell_access(const struct context *c, const struct turn *t,
+                                      const struct keyfeed_name *n)
+{
+    size_t node = sizeof(struct ulid);
+    struct row row = {0};
+
+    if (n->table != TABLE_ID_APP_TOKEN ||
+        rolebook_find(&c->rolebook, n->table, bytes_of(n->key.data + node, n->key.len - node)))
+        (void)state_look(t->state, n->table, n->key, &row);
+    return (struct told_access){.table = n->table, .key = n->key, .value = row.value};
+}
+
+void keyfeed_tell(struct key_store *store, struct context *c, struct turn *t)
+{
+    struct keyfeed *f = &store->keyfeed;
+    struct arena mem = {0};
+    struct keyfeed_name *n;
+    uint32_t count = 0;
+
+    if (!keyfeed_is_due(f))
+        return;
+    struct told_key *keys = arena_array(&mem, KEYFEED_BATCH, sizeof(*keys));
+    struct told_session *sessions = arena_array(&mem, KEYFEED_BATCH, sizeof(*sessions));
+    struct told_access *access = NULL;
+    struct effect e = {.kind = EFFECT_KEYS,
+                       .keys = {.number = ++f->number,
+                                .anew = f->anew,
+                                .keys = keys,
+                                .sessions = sessions,
+                                .cluster = t->post->cluster}};
+
+    TREE_FOREACH (n, keyfeed_names, &f->names) {
+        if (count++ == KEYFEED_BATCH)
+            break;
+        if (n->table == TABLE_ID_KEY) {
+            keys[e.keys.keys_n++] = tell_key(t, n->key, &mem);
+        } else if (n->table == TABLE_ID_SESSION) {
+            sessions[e.keys.sessions_n++] = tell_session(store, c, t, n->key, &mem);
+        } else {
+            if (!access)
+                e.keys.access = access = arena_array(&mem, KEYFEED_BATCH, sizeof(*access));
+            access[e.keys.access_n++] = tell_access(c, t, n);
+        }
+    }
+    e.keys.whole = !f->whole && count <= KEYFEED_BATCH;
+    effects_add(t->out, &e);
+    for (uint32_t i = 0; i < e.keys.keys_n + e.keys.sessions_n + e.keys.access_n; i++)
+        drop(f, TREE_FIRST(keyfeed_names, &f->names));
+    f->anew = f->promised = false;
+    f->whole = f->whole || e.keys.whole;
+    arena_deinit(&mem);
+}
+
+bool keyfeed_is_due(const struct keyfeed *f)
+{
+    return f->on && (!f->whole || f->promised || !TREE_EMPTY(&f->names));
+}
+
+uint64_t keys_fed(struct key_store *store)
+{
+    store->keyfeed.promised = store->keyfeed.on;
+    return store->keyfeed.on ? store->keyfeed.number + 1 : 0;
+}

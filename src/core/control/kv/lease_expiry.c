@@ -1,0 +1,48 @@
+#include "core/control/kv/lease_expiry.h"
+
+#include "core/control/common/context.h"
+#include "core/control/kv/claiming.h"
+
+/* The table also has the votes between clusters, which follow other rules (federation/standby/ballot.h). */
+static bool is_of_service(const struct catalog *c, const struct lease_known *lease)
+{
+    return leases_is_name_id(&lease->service) || catalog_get(c, &lease->service);
+}
+
+static void mark_ended(struct key_store *store, struct context *c, struct turn *t,
+                       const struct lease_known *lease)
+{
+    struct lease_row ended = lease->row;
+    struct buf key = {0};
+
+    ended.number++;
+    ended.ended = true;
+    placement_key_put(&key, &lease->service, &lease->slot);
+    claiming_lease(store, c, t, buf_bytes(&key), &ended);
+    buf_deinit(&key);
+}
+
+kith_time lease_expiry_settle(struct key_store *store, struct context *c, struct turn *t)
+{
+    struct leases *leases = &c->catalog.leases;
+    struct lease_known *lease;
+
+    if (!leases->expiry_us || !voters_have(&c->catalog, &c->self) ||
+        !quorum_lives(quorum_of(&c->catalog)))
+        return KITH_NEVER;
+    if (t->now_us < leases->expiry_us)
+        return leases->expiry_us;
+    leases->expiry_us = 0;
+    TREE_FOREACH (lease, lease_tree, &leases->tree) {
+        kith_time over_us = lease_over_us(lease);
+
+        if (!over_us || !is_of_service(&c->catalog, lease))
+            continue;
+        if (t->now_us >= over_us) {
+            mark_ended(store, c, t, lease);
+            over_us = t->now_us + LEASE_EXPIRY_RETRY;
+        }
+        leases_expect_expiry(leases, over_us);
+    }
+    return leases->expiry_us ? leases->expiry_us : KITH_NEVER;
+}

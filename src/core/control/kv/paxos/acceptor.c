@@ -1,0 +1,381 @@
+#include "core/control/kv/paxos/acceptor.h"
+
+#include "core/control/common/context.h"
+#include "core/control/kv/control_keys.h"
+#include "core/control/kv/key_store.h"
+#include "core/control/kv/paxos/proposer.h"
+
+#include <string.h>
+
+int ballot_compare(const struct ballot *a, const struct ballot *b)
+{
+    if (a->round != b->round)
+        return a->round < b->round ? -1 : 1;
+    return ulid_compare(&a->node, &b->node);
+}
+
+void acceptor_deinit(struct acceptor *h)
+{
+    arena_deinit(&h->mem);
+}
+
+/* ---- over restarts ---- */
+
+static void save(const struct acceptor *h, struct turn *t)
+{
+    struct buf value = {0};
+    struct held_row row = {.promised = h->promised,
+                           .held = h->held,
+                           .number = h->number,
+                           .shown = h->shown,
+                           .records = h->records,
+                           .records_n = h->records_n};
+
+    held_row_encode(&value, &row);
+    state_put_local(t->state, bytes_str(ACCEPTOR_LOCAL), buf_bytes(&value));
+    buf_deinit(&value);
+}
+
+static void keep(struct acceptor *h, const struct bytes *records, uint32_t n)
+{
+    arena_reset(&h->mem);
+    h->records = arena_array(&h->mem, n, sizeof(*h->records));
+    h->records_n = n;
+    for (uint32_t i = 0; i < n; i++)
+        h->records[i] = arena_bytes(&h->mem, records[i]);
+}
+
+static void load(struct acceptor *h, struct turn *t, struct bytes value)
+{
+    struct arena mem = {0};
+    struct held_row row;
+    struct wire_error err;
+
+    if (held_row_decode(&row, value, &mem, &err) == 0) {
+        h->promised = row.promised;
+        h->held = row.held;
+        h->number = row.number;
+        h->shown = row.shown;
+        h->since_us = t->now_us;
+        keep(h, row.records, row.records_n);
+        for (uint32_t i = 0; i < row.records_n; i++)
+            state_foresee(t->state, row.records[i]);
+    }
+    arena_deinit(&mem);
+}
+
+void acceptor_start(struct key_store *store, struct turn *t, const struct event_start *start)
+{
+    for (size_t i = 0; i < start->locals_n; i++) {
+        if (bytes_equal_str(start->locals[i].name, ACCEPTOR_LOCAL))
+            load(&store->holder, t, start->locals[i].value);
+    }
+}
+
+/* ---- read ---- */
+
+struct reading {
+    const struct state *state;
+    struct arena *mem;
+    struct bytes *records; /* in mem */
+    uint32_t n, cap;
+    size_t bytes;
+    bool too_many;
+};
+
+static void grow(struct reading *r)
+{
+    uint32_t cap = r->cap ? 2 * r->cap : 64;
+    struct bytes *more = arena_array(r->mem, cap, sizeof(*more));
+
+    if (r->n)
+        memcpy(more, r->records, r->n * sizeof(*more));
+    r->records = more;
+    r->cap = cap;
+}
+
+static void add(struct reading *r, const struct row *row)
+{
+    if (!row)
+        return;
+    r->bytes += row->record.len;
+    if (r->n == KEYS_TOLD_RECORDS_MAX_ITEMS || r->bytes > ACCEPTOR_READ_BYTES) {
+        r->too_many = true;
+        return;
+    }
+    if (r->n == r->cap)
+        grow(r);
+    r->records[r->n++] = row->record;
+}
+
+static void add_tree(struct reading *r, enum table_id table, struct bytes prefix)
+{
+    const struct row *row = state_first_held(r->state, table, prefix);
+    uint32_t from = r->n;
+    size_t from_bytes = r->bytes;
+
+    for (; row && !r->too_many; row = state_next_held(r->state, row, prefix)) {
+        add(r, row);
+        r->too_many = r->too_many || r->n - from > ACCEPTOR_TREE_ROWS ||
+                      r->bytes - from_bytes > ACCEPTOR_TREE_BYTES;
+    }
+}
+
+static void read_rows(const struct state *state, const struct keys_ask *ask, struct keys_told *ret,
+                      struct arena *mem)
+{
+    struct reading r = {.state = state, .mem = mem};
+
+    for (uint32_t i = 0; i < ask->keys_n; i++) {
+        add(&r, state_held(state, TABLE_ID_KEY, ask->keys[i]));
+        add(&r, state_held(state, TABLE_ID_LOCK, ask->keys[i]));
+        add(&r, state_held(state, TABLE_ID_JOB, ask->keys[i]));
+        add(&r, state_held(state, TABLE_ID_LEASE, ask->keys[i]));
+        add(&r, state_held(state, TABLE_ID_DECISION, ask->keys[i]));
+        add(&r, state_held(state, TABLE_ID_BRIDGE, ask->keys[i]));
+    }
+    for (uint32_t i = 0; i < ask->trees_n && !r.too_many; i++) {
+        add_tree(&r, TABLE_ID_KEY, ask->trees[i]);
+        add_tree(&r, TABLE_ID_LOCK, ask->trees[i]);
+    }
+    ret->records = r.records;
+    ret->records_n = r.n;
+    ret->too_many = r.too_many;
+}
+
+/* ---- what proposers ask ---- */
+
+/* False: it follows a later one. */
+static bool follow(struct acceptor *h, const struct ballot *b)
+{
+    int order = ballot_compare(b, &h->promised);
+
+    if (order > 0)
+        h->promised = *b;
+    return order >= 0;
+}
+
+static void read(struct acceptor *h, struct turn *t, const struct keys_ask *ask,
+                 struct keys_told *ret, struct arena *mem)
+{
+    bool known = ballot_compare(&ask->ballot, &h->promised) == 0;
+
+    ret->refused = !follow(h, &ask->ballot);
+    if (ret->refused)
+        return;
+    if (!known)
+        save(h, t);
+    ret->held = h->held;
+    ret->number = h->number;
+    ret->shown = h->shown;
+    if (ballot_compare(&ask->ballot, &h->held) != 0 || ask->number != h->number) {
+        ret->held_records = h->records;
+        ret->held_records_n = h->records_n;
+    }
+    read_rows(t->state, ask, ret, mem);
+}
+
+/* An ask that was overtaken on its way is refused; the same one again is not. */
+static bool is_late(const struct acceptor *h, const struct keys_ask *ask)
+{
+    return ballot_compare(&ask->ballot, &h->held) == 0 && ask->number < h->number;
+}
+
+/* What could not be shown here is not held here: a majority that holds it has to be able to show it. */
+static bool can_show(struct turn *t, const struct keys_ask *ask)
+{
+    for (uint32_t i = 0; i < ask->records_n; i++) {
+        if (state_is_ahead(t->state, ask->records[i]))
+            return false;
+    }
+    return true;
+}
+
+static void hold(struct acceptor *h, struct context *c, struct turn *t, const struct keys_ask *ask,
+                 struct keys_told *ret)
+{
+    bool same = ballot_compare(&ask->ballot, &h->held) == 0 && ask->number == h->number;
+
+    ret->refused = !follow(h, &ask->ballot) || is_late(h, ask);
+    if (ret->refused || same)
+        return;
+    h->since_us = t->now_us;
+    h->held = ask->ballot;
+    h->number = ask->number;
+    h->shown = false;
+    keep(h, ask->records, ask->records_n);
+    save(h, t);
+    if (control_keys_is_keeper(c)) /* which finishes it, should nobody else do (proposer.c) */
+        c->keys_us = kith_time_min(c->keys_us, t->now_us + PROPOSER_LEFT);
+}
+
+/* Notes it when what is held has been shown. Its records stay until others take their place: whoever missed them may
+ * still need them. */
+static void settle(struct acceptor *h, struct turn *t)
+{
+    bool all = true;
+
+    for (uint32_t i = 0; i < h->records_n && all; i++)
+        all = state_includes(t->state, h->records[i]);
+    if (!all)
+        return;
+    h->shown = true;
+    save(h, t);
+}
+
+/* Whoever missed that it was to be held learns it now. */
+static void learn(struct acceptor *h, struct turn *t, const struct keys_ask *ask)
+{
+    int order = ballot_compare(&ask->ballot, &h->held);
+
+    if (order < 0 || (order == 0 && ask->number < h->number) ||
+        (order == 0 && ask->number == h->number && h->shown))
+        return;
+    (void)follow(h, &ask->ballot);
+    h->held = ask->ballot;
+    h->number = ask->number;
+    h->shown = true;
+    keep(h, ask->records, ask->records_n);
+    save(h, t);
+}
+
+/* False: a row cannot be taken in now, such as one of a clock that is far ahead. */
+static bool show(struct acceptor *h, struct turn *t, const struct keys_ask *ask)
+{
+    for (uint32_t i = 0; i < ask->records_n; i++) {
+        int r = state_merge(t->state, ask->records[i]);
+
+        if (r != STATE_DONE && r != STATE_OLD)
+            return false;
+    }
+    learn(h, t, ask);
+    return true;
+}
+
+/* ---- by which set ---- */
+
+static const struct row *set_row(struct turn *t)
+{
+    return state_get(t->state, TABLE_ID_VOTERS, bytes_str(VOTERS_KEY));
+}
+
+void acceptor_read_set(struct context *c, struct turn *t)
+{
+    const struct row *row = set_row(t);
+
+    if (row && row->version.minor != c->catalog.voters.stamp)
+        voters_row(&c->catalog.voters, row);
+}
+
+void acceptor_learn_set(struct context *c, struct turn *t, struct bytes record)
+{
+    if (record.len && state_merge(t->state, record) == STATE_DONE)
+        acceptor_read_set(c, t);
+}
+
+/* False: this member cannot answer by that set. Which of two sets is the later one their rows say, and no clock. */
+static bool agree_on_set(struct context *c, struct turn *t, const struct keys_ask *ask,
+                         struct keys_told *ret)
+{
+    const struct voters *own = &c->catalog.voters;
+
+    if (ask->set != own->stamp)
+        acceptor_learn_set(c, t, ask->voters);
+    ret->set = own->stamp;
+    if (ask->phase == KEYS_PHASE_SHOW)
+        return true;
+    ret->refused = own->stamp && ask->set != own->stamp &&
+                   (!ask->voters.len || state_includes(t->state, ask->voters));
+    if (ret->refused)
+        ret->voters = set_row(t)->record;
+    return ret->refused || (ask->set == own->stamp && voters_have(&c->catalog, &c->self));
+}
+
+static void tell_digests(const struct context *c, struct turn *t, struct keys_told *ret,
+                         struct arena *mem)
+{
+    static const enum table_id tables[] = {TABLE_ID_KEY, TABLE_ID_LOCK, TABLE_ID_JOB,
+                                           TABLE_ID_LEASE, TABLE_ID_DECISION};
+    uint64_t *digests = arena_array(mem, STATE_DIGESTS, sizeof(*digests));
+
+    for (size_t i = 0; i < sizeof(tables) / sizeof(tables[0]); i++)
+        state_digests(t->state, tables[i], digests);
+    if (renewals_are_confirmed(c)) /* the rows that end sessions must reach the next set too */
+        state_digests(t->state, TABLE_ID_SESSION, digests);
+    ret->digests = digests;
+    ret->digests_n = STATE_DIGESTS;
+}
+
+bool acceptor_ask(struct key_store *store, struct context *c, struct turn *t,
+                  const struct keys_ask *ask, struct keys_told *ret, struct arena *mem)
+{
+    struct acceptor *h = &store->holder;
+    bool good = true;
+
+    *ret = (struct keys_told){0};
+    if (!agree_on_set(c, t, ask, ret))
+        return false;
+    if (ret->refused) {
+        ret->promised = h->promised;
+        return true;
+    }
+    switch (ask->phase) {
+    case KEYS_PHASE_READ:
+        read(h, t, ask, ret, mem);
+        if (!ret->refused)
+            renewals_check_ending(store, c, t, ask, ret, mem);
+        if (ask->level && !ret->refused)
+            tell_digests(c, t, ret, mem);
+        break;
+    case KEYS_PHASE_HOLD:
+        good = can_show(t, ask);
+        if (good)
+            hold(h, c, t, ask, ret);
+        break;
+    case KEYS_PHASE_SHOW:
+        good = show(h, t, ask);
+        break;
+    default:
+        return false;
+    }
+    ret->promised = h->promised;
+    ret->members = quorum_of(&c->catalog).known;
+    return good;
+}
+
+void acceptor_receive(struct key_store *store, struct context *c, struct turn *t,
+                      const struct incoming *in)
+{
+    struct keys_ask ask;
+    struct keys_told told;
+    struct arena mem = {0};
+    struct wire_error err;
+    struct buf out = {0};
+
+    if (keys_ask_decode(&ask, in->payload, &mem, &err) == 0 &&
+        acceptor_ask(store, c, t, &ask, &told, &mem)) {
+        keys_told_encode(&out, &told);
+        turn_reply(t, in, WIRE_KEYS_TOLD, buf_bytes(&out), state_unstored(t->state));
+    }
+    buf_deinit(&out);
+    arena_deinit(&mem);
+}
+
+bool acceptor_holds_set(const struct acceptor *h)
+{
+    struct arena mem = {0};
+    struct record record;
+    struct wire_error err;
+    bool holds = !h->shown && h->records_n == 1 &&
+                 record_decode(&record, h->records[0], &mem, &err) == 0 &&
+                 record.table == TABLE_ID_VOTERS;
+
+    arena_deinit(&mem);
+    return holds;
+}
+
+void acceptor_row(struct key_store *store, struct turn *t)
+{
+    if (!store->holder.shown && store->holder.records_n)
+        settle(&store->holder, t);
+}

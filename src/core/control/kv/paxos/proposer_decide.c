@@ -1,0 +1,433 @@
+#include "core/control/kv/paxos/proposer_decide.h"
+
+#include "core/control/kv/key_store.h"
+#include "core/control/kv/keyops.h"
+#include "core/state/state.h"
+#include "lib/base/hlc.h"
+#include "lib/base/mem.h"
+
+#include <string.h>
+
+struct proposer_work {
+    struct change_keys
+        *requests; /* of the batch, in its order; without operations when it could not be read */
+    struct keyops_outcome *outcomes;
+    struct keyops ops;
+    struct bytes *
+        keys; /* of the records to be held, for whoever asked by another peer; NULL: not read yet */
+    struct ulid ending[PROPOSER_BATCH_OPS]; /* sessions whose locks are to be released, */
+    bool kept[PROPOSER_BATCH_OPS];          /* and whether a voter objects (renewals.h) */
+    uint32_t ending_n;
+};
+
+/* ---- which ---- */
+
+static bool is_tree(const struct key_op *op)
+{
+    return op->kind == KEY_OP_KIND_GET_TREE || op->kind == KEY_OP_KIND_DELETE_TREE;
+}
+
+static bool has_tree(const struct change_keys *request)
+{
+    for (uint32_t i = 0; i < request->ops_n; i++) {
+        if (is_tree(&request->ops[i]))
+            return true;
+    }
+    return false;
+}
+
+static void add_once(struct bytes *list, uint32_t *n, struct bytes key)
+{
+    for (uint32_t i = 0; i < *n; i++) {
+        if (bytes_equal(list[i], key))
+            return;
+    }
+    list[(*n)++] = key;
+}
+
+static void ask_for(struct keys_ask *ask, struct bytes *keys, struct bytes *trees,
+                    const struct change_keys *request)
+{
+    for (uint32_t i = 0; i < request->ops_n; i++) {
+        if (is_tree(&request->ops[i]))
+            add_once(trees, &ask->trees_n, request->ops[i].key);
+        else
+            add_once(keys, &ask->keys_n, request->ops[i].key);
+    }
+}
+
+#define ENDING_RECORDS 2u /* of one session: control_keys.c */
+
+/* The release of a lock is always a request of its own. */
+static bool is_release(const struct change_keys *request)
+{
+    return request->ops_n == 1 && request->ops[0].kind == KEY_OP_KIND_END_LOCK;
+}
+
+static void ask_ending(struct proposer *k, struct keys_ask *ask)
+{
+    struct proposer_work *work = k->work;
+    struct bytes *records = NULL;
+
+    for (uint32_t i = 0; i < k->batch_n; i++) {
+        const struct change_keys *request = &work->requests[i];
+
+        if (!is_release(request) || !request->strict)
+            continue;
+        if (!records)
+            records = arena_array(&k->mem, (size_t)ENDING_RECORDS * k->batch_n, sizeof(*records));
+        work->ending[work->ending_n++] = request->ops[0].session;
+        for (uint32_t j = 0; j < request->records_n && j < ENDING_RECORDS; j++)
+            records[ask->records_n++] = request->records[j];
+    }
+    ask->records = records;
+    ask->ending = work->ending;
+    ask->ending_n = work->ending_n;
+}
+
+void proposer_hear_kept(struct proposer *k, const struct keys_told *told)
+{
+    for (uint32_t i = 0; k->work && i < k->work->ending_n; i++) {
+        for (uint32_t j = 0; j < told->kept_n; j++)
+            k->work->kept[i] = k->work->kept[i] || ulid_equal(&k->work->ending[i], &told->kept[j]);
+    }
+}
+
+static bool is_kept(const struct proposer_work *work, const struct change_keys *request)
+{
+    for (uint32_t i = 0; is_release(request) && i < work->ending_n; i++) {
+        if (work->kept[i] && ulid_equal(&work->ending[i], &request->ops[0].session))
+            return true;
+    }
+    return false;
+}
+
+struct load { /* what is decided together */
+    uint32_t ops;
+    size_t bytes; /* of requests */
+    size_t rows;  /* bytes of the rows that they are about */
+    bool tree;
+};
+
+static struct load load_of(const struct state *state, const struct change_keys *request,
+                           size_t bytes)
+{
+    struct load l = {.ops = request->ops_n, .bytes = bytes, .tree = has_tree(request)};
+
+    for (uint32_t i = 0; i < request->ops_n; i++) {
+        const struct row *row = state_held(state, TABLE_ID_KEY, request->ops[i].key);
+
+        l.rows += row ? row->record.len : 0;
+    }
+    return l;
+}
+
+/* Whether it is decided with those before it. */
+static bool fits(const struct load *all, const struct load *next)
+{
+    if (all->ops == 0)
+        return true;
+    return !all->tree && !next->tree && all->ops + next->ops <= PROPOSER_BATCH_OPS &&
+           all->bytes + next->bytes <= PROPOSER_BATCH_BYTES &&
+           all->rows + next->rows <= PROPOSER_READ_BYTES;
+}
+
+void proposer_batch(struct proposer *k, const struct state *state, struct keys_ask *ask)
+{
+    struct proposer_work *work = arena_alloc(&k->mem, sizeof(*work));
+    struct bytes *keys = arena_array(&k->mem, PROPOSER_BATCH_OPS, sizeof(*keys));
+    struct bytes *trees = arena_array(&k->mem, PROPOSER_BATCH_OPS, sizeof(*trees));
+    struct load all = {0};
+
+    k->work = work;
+    work->requests = arena_array(&k->mem, k->queue_n, sizeof(*work->requests));
+    while (k->batch_n < k->queue_n) {
+        struct change_keys *request = &work->requests[k->batch_n];
+        struct bytes payload = k->queue[k->batch_n].payload;
+        struct wire_error err;
+
+        if (change_keys_decode(request, payload, &k->mem, &err))
+            *request = (struct change_keys){0};
+        struct load next = load_of(state, request, payload.len);
+
+        if (!fits(&all, &next))
+            break;
+        ask_for(ask, keys, trees, request);
+        all.ops += next.ops;
+        all.bytes += next.bytes;
+        all.rows += next.rows;
+        all.tree = next.tree;
+        k->batch[k->batch_n] = k->queue[k->batch_n];
+        k->batch_n++;
+    }
+    k->queue_n -= k->batch_n;
+    memmove(k->queue, k->queue + k->batch_n, k->queue_n * sizeof(*k->queue));
+    ask->keys = keys;
+    ask->trees = trees;
+    ask_ending(k, ask);
+}
+
+/* ---- answers ---- */
+
+static struct incoming asker(const struct proposer_request *r, struct envelope *envelope)
+{
+    *envelope = (struct envelope){.correlation = r->correlation};
+    return (struct incoming){.envelope = envelope, .route = r->route};
+}
+
+static void reply(struct turn *t, const struct proposer_request *r, enum wire_kind kind,
+                  struct bytes payload, uint64_t wait)
+{
+    struct envelope envelope;
+    struct incoming in = asker(r, &envelope);
+    struct buf out = {0};
+
+    if (r->inside)
+        return;
+    if (!r->forwarded) {
+        turn_reply(t, &in, kind, payload, wait);
+        return;
+    }
+    forwarded_encode(&out, &(struct forwarded){.kind = (uint16_t)kind, .payload = payload});
+    turn_reply(t, &in, WIRE_FORWARDED, buf_bytes(&out), wait);
+    buf_deinit(&out);
+}
+
+void proposer_fail_one(struct turn *t, uint64_t route, uint64_t correlation, bool forwarded,
+                       enum fail_code code, const char *text)
+{
+    struct proposer_request r = {
+        .route = route, .correlation = correlation, .forwarded = forwarded};
+    struct failed failed = {.code = code, .text = bytes_str(text)};
+    struct buf out = {0};
+
+    failed_encode(&out, &failed);
+    reply(t, &r, WIRE_FAILED, buf_bytes(&out), 0);
+    buf_deinit(&out);
+}
+
+static void fail_batch(struct proposer *k, struct turn *t, enum fail_code code, const char *text)
+{
+    for (uint32_t i = 0; i < k->batch_n; i++) {
+        const struct proposer_request *r = &k->batch[i];
+
+        if (!r->inside)
+            proposer_fail_one(t, r->route, r->correlation, r->forwarded, code, text);
+        mem_free((void *)(uintptr_t)r->payload.data);
+    }
+    k->batch_n = 0;
+}
+
+static bool is_about(const struct change_keys *request, struct bytes key)
+{
+    for (uint32_t i = 0; i < request->ops_n; i++) {
+        const struct key_op *op = &request->ops[i];
+
+        if (is_tree(op) ? bytes_starts(key, op->key) : bytes_equal(key, op->key))
+            return true;
+    }
+    return false;
+}
+
+static void read_keys(struct proposer *k)
+{
+    struct record record;
+    struct wire_error err;
+
+    k->work->keys = arena_array(&k->mem, k->records_n, sizeof(*k->work->keys));
+    for (uint32_t i = 0; i < k->records_n; i++) {
+        if (record_decode(&record, k->records[i], &k->mem, &err) == 0)
+            k->work->keys[i] = record.key;
+    }
+}
+
+/* The rows of its keys, for the peer that the client asked, so that it has them before the client hears of them. */
+static void add_records(struct proposer *k, const struct change_keys *request,
+                        struct keys_changed *answer)
+{
+    struct bytes *list = arena_array(&k->mem, k->records_n, sizeof(*list));
+
+    if (!k->work->keys && k->records_n)
+        read_keys(k);
+    for (uint32_t i = 0; i < k->records_n; i++) {
+        if (is_about(request, k->work->keys[i]))
+            list[answer->records_n++] = k->records[i];
+    }
+    answer->records = list;
+}
+
+static void answer(struct key_store *store, struct turn *t, uint32_t index)
+{
+    struct proposer *k = &store->keeper;
+    const struct keyops_outcome *outcome = &k->work->outcomes[index];
+    struct key_info *infos = arena_array(&k->mem, outcome->results_n, sizeof(*infos));
+    struct keys_changed changed = {.done = outcome->errors_n == 0,
+                                   .results = infos,
+                                   .results_n = outcome->results_n,
+                                   .errors = outcome->errors,
+                                   .errors_n = outcome->errors_n};
+    struct buf out = {0};
+
+    for (uint32_t i = 0; i < outcome->results_n; i++)
+        infos[i] =
+            key_view_info(&k->work->ops.views[outcome->results[i].view], outcome->results[i].value);
+    if (k->batch[index].forwarded)
+        add_records(k, &k->work->requests[index], &changed);
+    else
+        changed.told = keys_fed(store);
+    keys_changed_encode(&out, &changed);
+    reply(t, &k->batch[index], WIRE_KEYS_CHANGED, buf_bytes(&out), state_unstored(t->state));
+    buf_deinit(&out);
+}
+
+void proposer_answer(struct key_store *store, struct turn *t)
+{
+    for (uint32_t i = 0; i < store->keeper.batch_n; i++)
+        answer(store, t, i);
+}
+
+/* ---- what becomes of them ---- */
+
+static uint32_t changes(const struct keyops *o)
+{
+    uint32_t n = 0;
+
+    for (uint32_t i = 0; i < o->views_n; i++)
+        n += (uint32_t)o->views[i].changed + o->views[i].lock_changed +
+             grants_changed(o->views[i].grants);
+    return n;
+}
+
+enum fate { FATE_LATER, FATE_ANSWERED, FATE_WRITES };
+
+static enum fate decide_one(struct key_store *store, struct turn *t, uint32_t index)
+{
+    struct proposer *k = &store->keeper;
+    struct proposer_work *work = k->work;
+    const struct change_keys *request = &work->requests[index];
+    uint32_t before = changes(&work->ops);
+
+    if (keyops_touches(&work->ops, request->ops, request->ops_n))
+        return FATE_LATER;
+    if (is_kept(work, request))
+        return FATE_ANSWERED; /* no client waits, and the release is proposed again later */
+    if (k->too_many) {
+        proposer_fail_one(t, k->batch[index].route, k->batch[index].correlation,
+                          k->batch[index].forwarded, FAIL_CODE_BAD_REQUEST,
+                          "these keys are too many, or too long, for one transaction");
+        return FATE_ANSWERED;
+    }
+    for (uint32_t i = 0; i < request->records_n; i++)
+        (void)state_merge(t->state, request->records[i]);
+    keyops_apply(&work->ops, request->ops, request->ops_n, &work->outcomes[index]);
+    if (changes(&work->ops) > before)
+        return FATE_WRITES;
+    answer(store, t, index);
+    return FATE_ANSWERED;
+}
+
+static void sort_out(struct key_store *store, struct turn *t)
+{
+    struct proposer *k = &store->keeper;
+    struct proposer_work *work = k->work;
+    uint32_t kept = 0, later_n = 0;
+    struct proposer_request *later = arena_array(&k->mem, k->batch_n, sizeof(*later));
+
+    for (uint32_t i = 0; i < k->batch_n; i++) {
+        enum fate fate = decide_one(store, t, i);
+
+        if (fate == FATE_LATER) {
+            later[later_n++] = k->batch[i];
+        } else if (fate == FATE_ANSWERED) {
+            mem_free((void *)(uintptr_t)k->batch[i].payload.data);
+        } else {
+            k->batch[kept] = k->batch[i];
+            work->requests[kept] = work->requests[i];
+            work->outcomes[kept++] = work->outcomes[i];
+        }
+    }
+    k->batch_n = kept;
+    if (!later_n)
+        return;
+    memmove(k->queue + later_n, k->queue, k->queue_n * sizeof(*k->queue));
+    memcpy(k->queue, later, later_n * sizeof(*later));
+    k->queue_n += later_n;
+}
+
+static size_t bytes_of_all(const struct bytes *list, uint32_t n)
+{
+    size_t bytes = 0;
+
+    for (uint32_t i = 0; i < n; i++)
+        bytes += list[i].len;
+    return bytes;
+}
+
+bool proposer_decide(struct key_store *store, struct context *c, struct turn *t)
+{
+    struct proposer *k = &store->keeper;
+    struct proposer_work *work = k->work;
+
+    work->ops = (struct keyops){.store = store, .context = c, .turn = t, .mem = &k->mem};
+    work->outcomes = arena_array(&k->mem, k->batch_n, sizeof(*work->outcomes));
+    sort_out(store, t);
+    if (!k->batch_n)
+        return false;
+    int r = keyops_draft(&work->ops, &k->records, &k->records_n);
+
+    if (r == 0 && (k->records_n > KEYS_ASK_RECORDS_MAX_ITEMS ||
+                   bytes_of_all(k->records, k->records_n) > 2 * PROPOSER_BATCH_BYTES))
+        fail_batch(k, t, FAIL_CODE_BAD_REQUEST, "the transaction is too large");
+    else if (r != 0)
+        fail_batch(
+            k, t, FAIL_CODE_NOT_READY,
+            "the host that coordinates keys cannot write now (is its clock ahead?): try again");
+    return k->batch_n > 0;
+}
+
+/* Older than what all members have dropped the tombstones of, and of a key that is not here. */
+static bool is_old(struct turn *t, struct bytes bytes, struct arena *mem)
+{
+    struct record record;
+    struct wire_error err;
+
+    if (record_decode(&record, bytes, mem, &err))
+        return true;
+    return hlc_wall_us(record.version.minor) / KITH_MS <= state_collected(t->state) &&
+           !state_held(t->state, record.table, record.key);
+}
+
+/* The same row, as this peer would write it now; no bytes when there is nothing to be deleted. False: it cannot. */
+static bool stamp_anew(struct turn *t, struct bytes *bytes, struct arena *mem)
+{
+    struct record record;
+    struct wire_error err;
+    struct buf out = {0};
+    int r = record_decode(&record, *bytes, mem, &err);
+
+    if (r == 0)
+        r = state_draft(t->state, record.table, record.key, record.value, &out);
+    bool nothing = r == STATE_OLD && record.value.len == 0;
+
+    *bytes = r == 0 ? arena_bytes(mem, buf_bytes(&out)) : (struct bytes){0};
+    buf_deinit(&out);
+    return r == 0 || nothing;
+}
+
+bool proposer_adopt(struct proposer *k, struct turn *t)
+{
+    uint32_t kept = 0;
+
+    for (uint32_t i = 0; i < k->records_n; i++) {
+        struct bytes record = k->records[i];
+
+        if (is_old(t, record, &k->mem))
+            continue;
+        if (state_is_ahead(t->state, record) && !stamp_anew(t, &record, &k->mem))
+            return false;
+        if (record.len)
+            k->records[kept++] = record;
+    }
+    k->records_n = kept;
+    return true;
+}

@@ -1,0 +1,18 @@
+#ifndef KITH_CONTROL_VOTERS_RESET_H
+#define KITH_CONTROL_VOTERS_RESET_H
+/*
+ * `kith voters reset`, the one exception to the voter rule (voting.h): this host and the others that it sees alive
+ * become the voter set, without a decision. It works from any state, also when no voter is left and on a founder that
+ * waits for its seeds. It is refused while a majority is alive.
+ */
+#include "core/state/turn.h"
+
+/* Added to the set's version, so that it wins over every set that the missing voters decide in the meantime. */
+#define VOTERS_RESET_LEAP (UINT64_C(1) << 24)
+
+struct context;
+
+/* Message reset_voters. */
+void voters_reset_receive(struct context *c, struct turn *t, const struct incoming *in);
+
+#endif

@@ -1,0 +1,255 @@
+#include "core/control/kv/paxos/voting.h"
+
+#include "core/control/common/context.h"
+#include "core/control/kv/control_keys.h"
+#include "core/control/kv/key_store.h"
+
+#include <string.h>
+
+/* ---- the first set ---- */
+
+struct voter voting_voter(const struct member *m)
+{
+    return (struct voter){.node = m->id, .anew = m->row->anew, .store = m->row->store};
+}
+
+/* All members that have decided until now; n 0: it cannot begin yet. A founder that still waits knows that only hosts
+ * on their own have decided anything, so it may leave members out. */
+static void begin_set(const struct context *c, struct voters *ret)
+{
+    bool founds = voters_stage(&c->catalog) == FIRST_START_MAY_FOUND;
+    uint32_t alive = 0;
+
+    ret->n = 0;
+    for (const struct member *m = members_first(c->catalog.members);
+         m && !(founds && ret->n == VOTERS_MAX); m = members_next(c->catalog.members, m)) {
+        bool lives = m->state == MEMBER_STATE_ALIVE;
+
+        if (!m->row || !voters_have(&c->catalog, &m->id))
+            continue;
+        if (ret->n == VOTERS_MAX || (lives && m->row->feature < FEATURE_VOTERS)) {
+            ret->n = 0;
+            return;
+        }
+        ret->list[ret->n++] = voting_voter(m);
+        alive += lives;
+    }
+    if (alive < 2)
+        ret->n = 0;
+}
+
+/* ---- the next ---- */
+
+struct away { /* those that are away for long */
+    uint32_t n, longest;
+    kith_time since_us; /* of the longest */
+    kith_time at_us;    /* when the next one is */
+};
+
+/* 0: it lives, or is expected back. */
+static kith_time away_since(const struct context *c, const struct ulid *node)
+{
+    const struct member *m = members_get(c->catalog.members, node);
+
+    if (!m) /* nobody speaks of it any more */
+        return c->started_ms * KITH_MS;
+    return m->state == MEMBER_STATE_ALIVE || m->restarting ? 0 : m->changed_wall_us;
+}
+
+static struct away count_away(const struct context *c, const struct turn *t,
+                              const struct voters *set, kith_time away_us)
+{
+    struct away ret = {.at_us = KITH_NEVER};
+
+    for (uint32_t i = 0; i < set->n; i++) {
+        kith_time since_us = away_since(c, &set->list[i].node);
+        kith_time left_us = since_us + away_us - t->wall_us;
+
+        if (since_us && left_us > 0)
+            ret.at_us = kith_time_min(ret.at_us, t->now_us + left_us);
+        if (!since_us || left_us > 0)
+            continue;
+        if (!ret.n++ || since_us < ret.since_us) {
+            ret.since_us = since_us;
+            ret.longest = i;
+        }
+    }
+    return ret;
+}
+
+/* A host that lives, has no vote, and can have one now; NULL: there is none. *at_us is lowered to when there may be. */
+static const struct member *find_new(const struct context *c, const struct turn *t,
+                                     const struct voters *set, kith_time away_us, kith_time *at_us)
+{
+    /* A set of one can never afford a new voter, and would never grow. */
+    bool at_once = set->n == 1 || quorum_of(&c->catalog).alive >= (set->n + 1) / 2 + 1;
+
+    for (const struct member *m = members_first(c->catalog.members); m;
+         m = members_next(c->catalog.members, m)) {
+        kith_time left_us = m->changed_wall_us + away_us - t->wall_us;
+
+        if (m->state != MEMBER_STATE_ALIVE || m->forgotten || !m->row || m->row->resigns ||
+            m->row->feature < FEATURE_VOTERS || voters_find(set, &m->id) < set->n)
+            continue;
+        if (at_once || left_us <= 0)
+            return m;
+        *at_us = kith_time_min(*at_us, t->now_us + left_us);
+    }
+    return NULL;
+}
+
+static bool resigns(const struct context *c, const struct ulid *node)
+{
+    const struct member *m = members_get(c->catalog.members, node);
+
+    return m && m->row && m->row->resigns;
+}
+
+/* A voter that will never vote again, else one that resigns; set->n: there is none. */
+static uint32_t find_gone(const struct context *c, const struct voters *set)
+{
+    uint32_t resigning = set->n;
+
+    for (uint32_t i = 0; i < set->n; i++) {
+        if (!voters_have(&c->catalog, &set->list[i].node))
+            return i;
+        if (resigns(c, &set->list[i].node))
+            resigning = i;
+    }
+    return resigning;
+}
+
+/* The present set with one voter more or less; n 0: it stays. */
+static void change_set(const struct context *c, const struct turn *t, kith_time away_us,
+                       struct voters *ret, kith_time *at_us)
+{
+    ret->n = c->catalog.voters.n;
+    memcpy(ret->list, c->catalog.voters.list, ret->n * sizeof(*ret->list));
+    uint32_t gone = find_gone(c, ret);
+
+    if (gone < ret->n && ret->n > 1) {
+        ret->list[gone] = ret->list[--ret->n];
+        return;
+    }
+    struct away away = count_away(c, t, ret, away_us);
+    const struct member *m = find_new(c, t, ret, away_us, &away.at_us);
+    bool full = ret->n == VOTERS_MAX;
+
+    if (m && !full) {
+        ret->list[ret->n++] = voting_voter(m);
+    } else if (away.n > 0 && (away.n > 1 || ret->n % 2 == 0 || (m && full))) {
+        ret->list[away.longest] = ret->list[--ret->n];
+    } else {
+        ret->n = 0;
+        *at_us = away.at_us;
+    }
+}
+
+/* The keeper may be a host that waits for the first set, so any host that has keys and may decide proposes it. */
+static bool proposes(const struct context *c, const struct turn *t)
+{
+    if (ulid_is_zero(&t->post->cluster) || voters_stage(&c->catalog) == FIRST_START_WAITS)
+        return false;
+    return control_keys_is_keeper(c) ||
+           (!c->catalog.voters.stamp && t->ring && !key32_is_zero(&t->ring->secret));
+}
+
+bool voting_is_due(struct key_store *store, struct context *c, struct turn *t, kith_time *at_us)
+{
+    struct voting *v = &store->voting;
+
+    if (!v->looked || t->now_us >= v->at_us || v->next.stamp != c->catalog.voters.stamp) {
+        if (!v->looked) /* somebody who had the same may have no vote any more */
+            memset(v->level, 0, sizeof(v->level));
+        v->looked = true;
+        v->at_us = KITH_NEVER;
+        v->next = (struct voters){.stamp = c->catalog.voters.stamp};
+        if (!proposes(c, t))
+            return false;
+        if (c->catalog.voters.stamp)
+            change_set(c, t, v->away_us ? v->away_us : VOTING_AWAY, &v->next, &v->at_us);
+        else
+            begin_set(c, &v->next);
+    }
+    *at_us = kith_time_min(*at_us, v->at_us);
+    if (v->next.n == 0 || v->at_us != KITH_NEVER)
+        return false;
+    struct quorum q = quorum_of(&c->catalog);
+
+    return q.alive > q.known / 2;
+}
+
+void voting_follow_stage(struct key_store *store, struct context *c)
+{
+    enum first_start_stage stage = voters_stage(&c->catalog);
+
+    if (stage == store->voting.stage)
+        return;
+    store->voting.stage = stage;
+    store->voting.looked = false;
+    c->dirty = true;
+}
+
+kith_time voting_resign(struct key_store *store, const struct context *c, const struct turn *t)
+{
+    const struct voters *set = &c->catalog.voters;
+    kith_time until_us = c->leaving_us + VOTING_RESIGN;
+    bool listed = set->n > 1 && voters_find(set, &c->self) < set->n;
+
+    /* If this host proposed its own removal, the others learn of the decision only from its last round. */
+    store->voting.resigning = c->leaving && t->now_us < until_us && resigns(c, &c->self) &&
+                              (listed || store->keeper.phase != PROPOSER_IDLE) &&
+                              quorum_lives(quorum_of(&c->catalog));
+    return store->voting.resigning ? until_us : KITH_NEVER;
+}
+
+/* ---- whether everything that was decided is at a majority ---- */
+
+void voting_hear(struct voting_count *count, const struct keys_told *told)
+{
+    bool first = count->same[0] == 0 && count->same[STATE_DIGESTS - 1] == 0;
+
+    if (told->digests_n != STATE_DIGESTS)
+        return;
+    if (first)
+        memcpy(count->own, told->digests, sizeof(count->own));
+    for (uint32_t i = 0; i < STATE_DIGESTS; i++)
+        count->same[i] += told->digests[i] == count->own[i];
+}
+
+static bool is_level(struct voting *v, const struct voting_count *count, uint32_t needed)
+{
+    bool all = true;
+
+    if (v->level_of != v->next.stamp)
+        memset(v->level, 0, sizeof(v->level));
+    v->level_of = v->next.stamp;
+    for (uint32_t i = 0; i < STATE_DIGESTS; i++) {
+        v->level[i] = v->level[i] || count->same[i] >= needed;
+        all = all && v->level[i];
+    }
+    return all;
+}
+
+bool voting_draft(struct key_store *store, struct context *c, struct turn *t,
+                  const struct voting_count *count, uint32_t needed, struct arena *mem,
+                  struct bytes *ret)
+{
+    struct voting *v = &store->voting;
+    const struct voters *now = &c->catalog.voters;
+    struct voters_row row = {
+        .number = now->number + 1, .voters = v->next.list, .voters_n = v->next.n};
+    struct buf value = {0}, record = {0};
+    bool good = v->next.n > 0 && v->next.stamp == now->stamp && is_level(v, count, needed);
+
+    if (good) {
+        voters_row_encode(&value, &row);
+        good = state_draft(t->state, TABLE_ID_VOTERS, bytes_str(VOTERS_KEY), buf_bytes(&value),
+                           &record) == 0;
+    }
+    if (good)
+        *ret = arena_bytes(mem, buf_bytes(&record));
+    buf_deinit(&value);
+    buf_deinit(&record);
+    return good;
+}

@@ -1,0 +1,433 @@
+#include "core/control/kv/sessions.h"
+
+#include "core/control/catalog/service_status.h"
+#include "core/control/common/context.h"
+#include "core/control/kv/forwarding.h"
+#include "core/control/kv/key_store.h"
+#include "core/control/kv/keyfeed.h"
+#include "core/control/kv/orphans.h"
+#include "core/control/kv/paxos/proposer_decide.h"
+#include "lib/base/mem.h"
+
+#include <string.h>
+
+void sessions_deinit(struct sessions *s)
+{
+    mem_free(s->own);
+    session_places_deinit(&s->places);
+}
+
+/* ---- what there is ---- */
+
+static struct buf key_of(const struct ulid *node, const struct ulid *id)
+{
+    struct buf key = {0};
+
+    instance_key_put(&key, node, id);
+    return key;
+}
+
+/* One that was written in this very step is not among the places yet. */
+static const struct row *find_new(struct turn *t, const struct ulid *id)
+{
+    struct row row = {0};
+
+    while (state_walk(t->state, TABLE_ID_SESSION, &row)) {
+        if (memcmp(row.key.data + sizeof(id->b), id->b, sizeof(id->b)) == 0)
+            return state_get(t->state, TABLE_ID_SESSION, row.key);
+    }
+    return NULL;
+}
+
+const struct row *sessions_find(struct key_store *store, struct context *c, struct turn *t,
+                                const struct ulid *id)
+{
+    struct session_group g = session_places_find(&store->sessions.places, id, &c->self);
+
+    if (!g.counts)
+        return find_new(t, id);
+    struct buf key = key_of(&g.counts->node, id);
+    const struct row *row = state_get(t->state, TABLE_ID_SESSION, buf_bytes(&key));
+
+    buf_deinit(&key);
+    return row;
+}
+
+bool session_lives(const struct context *c, const struct ulid *node, const struct session_row *row)
+{
+    return !row->ended &&
+           (row->unwatched || node_lives(&c->catalog, node) || node_restarts(&c->catalog, node));
+}
+
+bool sessions_read(struct key_store *store, struct context *c, struct turn *t,
+                   const struct ulid *id, struct ulid *ret_node, struct session_row *ret,
+                   struct arena *mem)
+{
+    const struct row *row = ulid_is_zero(id) ? NULL : sessions_find(store, c, t, id);
+    struct wire_error err;
+
+    if (!row || session_row_decode(ret, row->value, mem, &err) != 0)
+        return false;
+    memcpy(ret_node->b, row->key.data, sizeof(ret_node->b));
+    return true;
+}
+
+bool sessions_valid(struct key_store *store, struct context *c, struct turn *t,
+                    const struct ulid *id, struct ulid *ret_node, struct session_row *ret)
+{
+    struct arena mem = {0};
+    bool valid =
+        sessions_read(store, c, t, id, ret_node, ret, &mem) && session_lives(c, ret_node, ret);
+
+    ret->name = (struct bytes){0}; /* it goes with mem */
+    arena_deinit(&mem);
+    return valid;
+}
+
+/* ---- own ones ---- */
+
+static struct session_due *find_own(struct sessions *s, const struct ulid *id)
+{
+    for (uint32_t i = 0; i < s->own_n; i++) {
+        if (ulid_equal(&s->own[i].id, id))
+            return &s->own[i];
+    }
+    return NULL;
+}
+
+static void renew(struct key_store *store, struct context *c, struct turn *t, const struct ulid *id,
+                  uint32_t ttl_ms)
+{
+    struct sessions *s = &store->sessions;
+    struct session_due *due = find_own(s, id);
+
+    if (!due) {
+        if (s->own_n == s->own_cap) {
+            s->own_cap = s->own_cap ? 2 * s->own_cap : 16;
+            s->own = mem_grow(s->own, s->own_cap, sizeof(*s->own));
+        }
+        due = &s->own[s->own_n++];
+        due->id = *id;
+    }
+    due->at_us = ttl_ms ? t->now_us + ttl_ms * KITH_MS : KITH_NEVER;
+    c->dirty = true;
+}
+
+static void forget(struct sessions *s, const struct ulid *id)
+{
+    struct session_due *due = find_own(s, id);
+
+    if (due)
+        *due = s->own[--s->own_n];
+}
+
+static bool is_own(const struct context *c, struct bytes key)
+{
+    return memcmp(key.data, c->self.b, sizeof(c->self.b)) == 0;
+}
+
+/* A session must not return to life when the row that ended it goes before the others: its host was forgotten, or did
+ * not know of them. So every host that sees this writes an ending row of its own. */
+static void keep_ended(struct key_store *store, struct context *c, struct turn *t,
+                       const struct session_place *was)
+{
+    struct arena mem = {0};
+    struct session_row row;
+    struct ulid node;
+
+    if (session_places_find(&store->sessions.places, &was->id, &c->self).counts &&
+        sessions_read(store, c, t, &was->id, &node, &row, &mem) && !row.ended &&
+        row.moves <= was->moves) {
+        row.moves = row.moves < was->moves ? was->moves : row.moves + 1;
+        row.ended = row.expired = true;
+        (void)sessions_write(store, c, t, &was->id, &row);
+    }
+    arena_deinit(&mem);
+}
+
+static void index_row(struct key_store *store, struct context *c, struct turn *t,
+                      const struct row *row)
+{
+    struct ulid id;
+
+    memcpy(id.b, row->key.data + sizeof(id.b), sizeof(id.b));
+    const struct session_place *counts =
+        session_places_find(&store->sessions.places, &id, &c->self).counts;
+    struct session_place was = counts ? *counts : (struct session_place){0};
+
+    session_places_row(&store->sessions.places, row);
+    if (was.ended && !state_get(t->state, TABLE_ID_SESSION, row->key))
+        keep_ended(store, c, t, &was);
+}
+
+void sessions_row(struct key_store *store, struct context *c, struct turn *t, const struct row *row)
+{
+    struct arena mem = {0};
+    struct session_row value;
+    struct wire_error err;
+    struct ulid id;
+
+    keyfeed_touch(&store->keyfeed, TABLE_ID_SESSION, row->key);
+    index_row(store, c, t, row);
+    store->sessions.look = store->keys.look = c->dirty = true;
+    if (!is_own(c, row->key))
+        return;
+    memcpy(id.b, row->key.data + sizeof(id.b), sizeof(id.b));
+    if (row->flags & ROW_TOMBSTONE)
+        forget(&store->sessions, &id);
+    else if (session_row_decode(&value, row->value, &mem, &err) == 0 && !value.ended &&
+             !find_own(&store->sessions, &id))
+        renew(store, c, t, &id, value.ttl_ms);
+    arena_deinit(&mem);
+}
+
+void sessions_start(struct key_store *store, struct context *c, struct turn *t)
+{
+    struct row row = {0};
+
+    while (state_walk(t->state, TABLE_ID_SESSION, &row))
+        sessions_row(store, c, t, &row);
+}
+
+int sessions_write(struct key_store *store, struct context *c, struct turn *t,
+                   const struct ulid *id, const struct session_row *row)
+{
+    struct buf key = key_of(&c->self, id), value = {0};
+
+    session_row_encode(&value, row);
+    int r = state_put(t->state, TABLE_ID_SESSION, buf_bytes(&key), buf_bytes(&value),
+                      /* major= */ 0, /* expires_ms= */ 0);
+
+    if (r == 0 && row->ended)
+        forget(&store->sessions, id);
+    else if (r == 0)
+        renew(store, c, t, id, row->ttl_ms);
+    buf_deinit(&key);
+    buf_deinit(&value);
+    return r;
+}
+
+void sessions_drop(struct key_store *store, struct context *c, struct turn *t,
+                   const struct ulid *id)
+{
+    struct buf key = key_of(&c->self, id);
+
+    if (state_delete(t->state, TABLE_ID_SESSION, buf_bytes(&key), /* major= */ 0) == 0) {
+        forget(&store->sessions, id);
+        c->dirty = true;
+    }
+    buf_deinit(&key);
+}
+
+/* As long as a peer that is away has a row of it, this one's says that it has ended. */
+static void end(struct key_store *store, struct context *c, struct turn *t, const struct ulid *id)
+{
+    struct session_group g = session_places_find(&store->sessions.places, id, &c->self);
+    struct buf key = key_of(&c->self, id);
+    const struct row *own = state_get(t->state, TABLE_ID_SESSION, buf_bytes(&key));
+    bool others = g.n > (g.own != NULL);
+    struct arena mem = {0};
+    struct session_row row;
+    struct wire_error err;
+
+    if (others && own && session_row_decode(&row, own->value, &mem, &err) == 0 &&
+        row.moves >= g.counts->moves) {
+        row.ended = true;
+        (void)sessions_write(store, c, t, id, &row);
+    } else {
+        sessions_drop(store, c, t, id);
+    }
+    buf_deinit(&key);
+    arena_deinit(&mem);
+}
+
+/* What others took for ended is not to come back. */
+static void end_watched(struct key_store *store, struct context *c, struct turn *t)
+{
+    struct session_row value;
+
+    for (uint32_t i = store->sessions.own_n; i-- > 0;) {
+        struct ulid id = store->sessions.own[i].id;
+        struct buf key = key_of(&c->self, &id);
+        const struct row *row = state_get(t->state, TABLE_ID_SESSION, buf_bytes(&key));
+        struct arena mem = {0};
+        struct wire_error err;
+
+        if (row && session_row_decode(&value, row->value, &mem, &err) == 0 && !value.unwatched)
+            end(store, c, t, &id);
+        arena_deinit(&mem);
+        buf_deinit(&key);
+    }
+}
+
+static bool is_held_for_dead(const struct context *c)
+{
+    const struct member *self = members_get(c->catalog.members, &c->self);
+
+    return self && self->state == MEMBER_STATE_DEAD && !self->restarting;
+}
+
+kith_time sessions_settle(struct key_store *store, struct context *c, struct turn *t)
+{
+    struct sessions *s = &store->sessions;
+    kith_time at_us = KITH_NEVER;
+
+    if (s->own_n && is_held_for_dead(c))
+        end_watched(store, c, t);
+    for (uint32_t i = s->own_n; i-- > 0;) {
+        struct ulid id = s->own[i].id;
+
+        if (s->own[i].at_us > t->now_us)
+            at_us = kith_time_min(at_us, s->own[i].at_us);
+        else
+            end(store, c, t, &id);
+    }
+    return at_us;
+}
+
+/* ---- requests ---- */
+
+void sessions_tell(struct key_store *store, struct context *c, struct turn *t,
+                   const struct incoming *in, bool forwarded, const struct ulid *id,
+                   const struct session_row *row)
+{
+    struct session_told told = {
+        .id = *id, .node = c->self, .session = *row, .told = forwarded ? 0 : keys_fed(store)};
+    struct buf payload = {0}, out = {0};
+
+    session_told_encode(&payload, &told);
+    forwarded_encode(
+        &out, &(struct forwarded){.kind = WIRE_SESSION_TOLD, .payload = buf_bytes(&payload)});
+    turn_reply(t, in, forwarded ? WIRE_FORWARDED : WIRE_SESSION_TOLD,
+               forwarded ? buf_bytes(&out) : buf_bytes(&payload), state_unstored(t->state));
+    buf_deinit(&payload);
+    buf_deinit(&out);
+}
+
+static const char *refusal(const struct key_store *store, const struct context *c,
+                           const struct turn *t, const struct session_row *row)
+{
+    if (c->leaving || c->halting)
+        return "this host is leaving the cluster: use another host";
+    if (ulid_is_zero(&t->post->cluster))
+        return "this host has not joined a cluster yet";
+    if (row->ttl_ms && (row->ttl_ms < SESSION_TTL_MIN_MS || row->ttl_ms > SESSION_TTL_MAX_MS))
+        return "a TTL is 1s to 24h";
+    if (row->delay_ms > SESSION_DELAY_MAX_MS)
+        return "a LockDelay is 60s at most";
+    if (store->sessions.own_n >= SESSIONS_MAX)
+        return "this host has reached its limit of sessions";
+    return NULL;
+}
+
+static void tell_opened(struct key_store *store, struct context *c, struct turn *t,
+                        const struct incoming *in, const struct ulid *id,
+                        const struct session_row *row)
+{
+    struct buf key = key_of(&c->self, id);
+
+    session_places_row(&store->sessions.places,
+                       state_get(t->state, TABLE_ID_SESSION, buf_bytes(&key)));
+    renewals_prove(store, c, id);
+    sessions_tell(store, c, t, in, /* forwarded= */ false, id, row);
+    buf_deinit(&key);
+}
+
+void sessions_open(struct key_store *store, struct context *c, struct turn *t,
+                   const struct incoming *in)
+{
+    struct arena mem = {0};
+    struct open_session request;
+    struct wire_error err;
+
+    if (open_session_decode(&request, in->payload, &mem, &err)) {
+        turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
+        arena_deinit(&mem);
+        return;
+    }
+    const char *why = refusal(store, c, t, &request.session);
+    struct ulid id = turn_ulid(t);
+
+    request.session.opened = hlc_from_wall(t->wall_us);
+    request.session.moves = 0;
+    request.session.taken_from = (struct ulid){0};
+    request.session.ended = request.session.expired = false;
+    if (why)
+        turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s", why);
+    else if (sessions_write(store, c, t, &id, &request.session) != 0)
+        turn_fail(t, in, FAIL_CODE_NOT_READY, "this host cannot store the change now");
+    else
+        tell_opened(store, c, t, in, &id, &request.session);
+    arena_deinit(&mem);
+}
+
+/* Fails a request of a client, or of the peer that handed it on. */
+static void fail(struct turn *t, const struct incoming *in, bool forwarded, enum fail_code code,
+                 const char *text)
+{
+    proposer_fail_one(t, in->route, in->envelope->correlation, forwarded, code, text);
+}
+
+/* The session that is asked about, when this peer answers for it; else it is handed on, or refused. */
+static bool find_here(struct key_store *store, struct context *c, struct turn *t,
+                      const struct incoming *in, bool forwarded, const struct ulid *id,
+                      struct session_row *ret, struct arena *mem)
+{
+    struct ulid node;
+
+    if (!sessions_read(store, c, t, id, &node, ret, mem) || !session_lives(c, &node, ret)) {
+        fail(t, in, forwarded, FAIL_CODE_NOT_FOUND, "there is no such session: it has ended");
+    } else if (ulid_equal(&node, &c->self)) {
+        return true;
+    } else if (!node_lives(&c->catalog, &node)) {
+        return orphans_take(store, c, t, in, forwarded, id, ret);
+    } else if (forwarded) {
+        fail(t, in, forwarded, FAIL_CODE_NOT_READY, "another host owns the session now: try again");
+    } else {
+        forwarding_send(store, c, t, in, &node, (enum wire_kind)in->envelope->kind, in->payload);
+    }
+    return false;
+}
+
+void sessions_renew(struct key_store *store, struct context *c, struct turn *t,
+                    const struct incoming *in, bool forwarded)
+{
+    struct arena mem = {0};
+    struct renew_session request;
+    struct session_row row;
+    struct wire_error err;
+
+    if (renew_session_decode(&request, in->payload, &mem, &err)) {
+        turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
+    } else if (!find_here(store, c, t, in, forwarded, &request.id, &row, &mem)) {
+        ; /* and whoever asked is told */
+    } else if (orphans_others_may_decide(c)) {
+        fail(
+            t, in, forwarded, FAIL_CODE_NO_MAJORITY,
+            "this host is on the minority side of a partition: the other side may have ended the session");
+    } else {
+        renew(store, c, t, &request.id, row.ttl_ms);
+        if (renewals_are_confirmed(c))
+            renewals_begin(store, c, t, in, forwarded, &request.id);
+        else
+            sessions_tell(store, c, t, in, forwarded, &request.id, &row);
+    }
+    arena_deinit(&mem);
+}
+
+void sessions_end(struct key_store *store, struct context *c, struct turn *t,
+                  const struct incoming *in, bool forwarded)
+{
+    struct arena mem = {0};
+    struct end_session request;
+    struct session_row row;
+    struct wire_error err;
+
+    if (end_session_decode(&request, in->payload, &mem, &err)) {
+        turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
+    } else if (find_here(store, c, t, in, forwarded, &request.id, &row, &mem)) {
+        end(store, c, t, &request.id);
+        sessions_tell(store, c, t, in, forwarded, &request.id, &row);
+    }
+    arena_deinit(&mem);
+}

@@ -1,0 +1,33 @@
+#ifndef KITH_CONTROL_NETWORK_ATTACHMENT_H
+#define KITH_CONTROL_NETWORK_ATTACHMENT_H
+/*
+ * Who may reach whom. Two containers may if they share a network. They share one if both list its name, and they are in
+ * the same stack or one of them lists it as external. Two stacks that use one name by accident therefore stay apart.
+ */
+#include "core/wire/gen/service.h"
+#include "lib/base/arena.h"
+
+static inline bool spec_is_private(const struct service_spec *spec)
+{
+    return spec && spec->network.mode == NETWORK_MODE_PRIVATE;
+}
+
+/* The stack and networks of a private service, without an address. It borrows from `spec` and `mem`. A service that
+ * lists no network is on the default network of its stack. */
+struct network_attachment attachment_of(const struct service_spec *spec, struct arena *mem);
+
+/* Whether `a` is on this network of a service of `stack`. */
+bool attachment_is_on(const struct network_attachment *a, struct bytes stack,
+                      const struct network_use *network);
+bool attachments_share(const struct network_attachment *a, const struct network_attachment *b);
+/* Whether both can have one link group. */
+bool attachments_match(const struct network_attachment *a, const struct network_attachment *b);
+bool attachment_is_internal(const struct network_attachment *a);
+
+/* The default host name of a container, 12 characters as with Docker; in mem. */
+struct bytes attachment_hostname(const struct ulid *instance, struct arena *mem);
+
+/* A copy in lower case; empty if the text cannot be a name in DNS and /etc/hosts. */
+struct bytes attachment_name(struct bytes text, struct arena *mem);
+
+#endif

@@ -1,0 +1,25 @@
+#include "core/control/network/confining.h"
+
+#include "core/auth/authority.h"
+#include "core/control/secrets/image_logins.h"
+#include "core/control/services/own_users.h"
+
+const struct service_spec *confining_apply(const struct catalog *c, struct turn *t,
+                                           const struct incoming *in,
+                                           const struct service_spec *specs, uint32_t n,
+                                           struct arena *mem)
+{
+    bool limited = in && in->rights && members_feature(c->members) >= FEATURE_NETWORKS &&
+                   !may(in->rights, ACCESS_RIGHT_RUN, authority_all(OBJECT_KIND_NODE),
+                        /* why= */ NULL);
+    struct service_spec *copy = arena_array(mem, n, sizeof(*copy));
+
+    for (uint32_t k = 0; k < n; k++) {
+        copy[k] = specs[k];
+        image_logins_assign(c, t, in, &copy[k], mem);
+        if (limited)
+            copy[k].network.confined = specs[k].network.mode == NETWORK_MODE_HOST;
+    }
+    own_users_assign(c, t->rng, copy, n, limited);
+    return copy;
+}

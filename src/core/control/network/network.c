@@ -1,0 +1,347 @@
+#include "core/control/network/network.h"
+
+#include "core/control/catalog/service_status.h"
+#include "core/control/network/attachment.h"
+#include "core/control/network/planning.h"
+#include "core/network/network_range.h"
+#include "core/state/hash.h"
+#include "core/state/table_schema.h"
+#include "lib/base/default_ports.h"
+
+#include <string.h>
+
+void network_start(struct network *n, struct context *c, const struct turn *t,
+                   const struct event_start *start)
+{
+    const struct row *row = state_get(t->state, TABLE_ID_NETWORK, ulid_bytes(&c->self));
+    struct network_row own;
+    struct wire_error err;
+    struct service *s;
+
+    n->range = start->network_range.bits ? start->network_range : RANGE_DEFAULT;
+    n->port = start->network_port ? start->network_port : PORT_WIREGUARD;
+    memcpy(n->seed.b, start->sign_secret, sizeof(n->seed.b));
+    n->at_us = KITH_NEVER;
+    n->dirty = true;
+    n->active =
+        row && network_row_decode(&own, row->value, &n->listeners_mem, &err) == 0 && own.range.bits;
+    if (!n->active)
+        return;
+    /* Containers of an earlier version of a service may still have addresses. */
+    SERVICES_FOREACH(s, &c->catalog)
+    s->networked = true;
+    c->catalog.networked = true;
+}
+
+void network_deinit(struct network *n)
+{
+    keys_wipe(&n->seed, sizeof(n->seed));
+    keys_wipe(&n->key, sizeof(n->key));
+    arena_deinit(&n->plan_mem);
+    arena_deinit(&n->status_mem);
+    arena_deinit(&n->listeners_mem);
+    buf_deinit(&n->problem);
+}
+
+void network_touch(struct network *n, struct context *c)
+{
+    n->dirty = true;
+    if (n->active || c->catalog.networked)
+        c->deadline_us = kith_time_min(c->deadline_us, n->after_us);
+}
+
+void network_row_changed(struct network *n, struct context *c, const struct row *row)
+{
+    if (table_feeds(row->table, FEEDS_NETWORK))
+        network_touch(n, c);
+}
+
+void network_applied(struct network *n, struct context *c, const struct network_status *status)
+{
+    arena_reset(&n->status_mem);
+    network_status_copy(&n->status_mem, &n->status, status);
+    network_touch(n, c);
+    c->dirty = true; /* containers may wait for this plan */
+}
+
+/* ---- whether the cluster has private networks ---- */
+
+static bool has_attached(const struct catalog *c, const struct service *s)
+{
+    const struct instance *i;
+    struct arena mem = {0};
+    bool has = false;
+
+    INSTANCES_FOREACH (i, service_instances(s))
+        has = has || (instance_runs(c, i) && instance_says(i, &mem)->network.group);
+    arena_deinit(&mem);
+    return has;
+}
+
+static bool is_used(struct catalog *c)
+{
+    struct service *s;
+
+    c->networked = false;
+    SERVICES_FOREACH(s, c)
+    {
+        if (s->networked)
+            s->networked = spec_is_private(service_spec(c, s)) || has_attached(c, s);
+        c->networked = c->networked || s->networked;
+    }
+    return c->networked;
+}
+
+/* ---- this host's row ---- */
+
+/* The table drops packets from the range that arrive on other links, so it would cut such a host off. */
+static const struct member *member_in_range(const struct catalog *c, struct network_range range)
+{
+    for (const struct member *m = members_first(c->members); m; m = members_next(c->members, m)) {
+        uint32_t address;
+
+        if (m->row && !m->forgotten && ipv4_parse(&address, m->row->host) &&
+            range_has(range, address))
+            return m;
+    }
+    return NULL;
+}
+
+static void find_problem(struct network *n, const struct member *inside, uint32_t block,
+                         struct buf *out)
+{
+    struct ipv4_text base = ipv4_text(n->range.base);
+
+    if (inside)
+        buf_printf(out,
+                   "the address of host " BYTES_FMT " is in the private range %s/%u; start every "
+                   "kithd with another --network-range",
+                   BYTES_ARG(inside->row->name), base.s, n->range.bits);
+    else if (!block)
+        buf_printf(out,
+                   "all %u blocks of the private range %s/%u are in use; `kith forget` hosts that "
+                   "are gone, or start every kithd with a larger --network-range",
+                   (unsigned)range_blocks(n->range), base.s, n->range.bits);
+    else
+        buf_append(out, n->status.problem.data, n->status.problem.len);
+}
+
+/* Hosts with different ranges cannot reach each other. The range of the oldest claim counts, unless most hosts have
+ * this host's: that is how a changed --network-range takes effect. */
+static void compare_ranges(const struct network *n, const struct catalog *c,
+                           const struct host_claims *hosts, int64_t claimed_ms, struct buf *out)
+{
+    const struct host_claim *other = NULL;
+    uint32_t same = 0, different = 0;
+
+    for (uint32_t k = 0; k < hosts->count; k++) {
+        const struct host_claim *h = &hosts->items[k];
+        bool equal = range_equal(h->row.range, n->range);
+
+        if (!h->row.range.bits || ulid_equal(&h->node, &c->self) || !node_lives(c, &h->node))
+            continue;
+        same += equal;
+        different += !equal;
+        if (!equal && (!other || h->row.claimed_ms < other->row.claimed_ms))
+            other = h;
+    }
+    if (other &&
+        (different > same + 1 || (different == same + 1 && other->row.claimed_ms <= claimed_ms)))
+        buf_printf(out,
+                   "its private range %s/%u differs from %s/%u of host " BYTES_FMT
+                   "; start every kithd with the same --network-range",
+                   ipv4_text(n->range.base).s, n->range.bits, ipv4_text(other->row.range.base).s,
+                   other->row.range.bits, BYTES_ARG(node_name(c, &other->node)));
+}
+
+static void put_row(struct network *n, struct context *c, struct turn *t, struct network_row row)
+{
+    const struct row *held = state_get(t->state, TABLE_ID_NETWORK, ulid_bytes(&c->self));
+    struct buf value = {0};
+
+    row.listeners = n->listeners;
+    network_row_encode(&value, &row);
+    if (!row.range.bits && !row.listeners.items_n)
+        (void)state_delete(t->state, TABLE_ID_NETWORK, ulid_bytes(&c->self), /* major= */ 0);
+    else if (!held || !bytes_equal(held->value, buf_bytes(&value)))
+        (void)state_put(t->state, TABLE_ID_NETWORK, ulid_bytes(&c->self), buf_bytes(&value),
+                        /* major= */ 0, /* expires_ms= */ 0);
+    buf_deinit(&value);
+}
+
+void network_listeners(struct network *n, struct context *c, struct turn *t,
+                       const struct port_listeners *listeners)
+{
+    arena_reset(&n->listeners_mem);
+    port_listeners_copy(&n->listeners_mem, &n->listeners, listeners);
+    if (n->active)
+        network_touch(n, c);
+    else if (members_feature(c->catalog.members) >= FEATURE_NETWORKS)
+        put_row(n, c, t, (struct network_row){0});
+}
+
+static void write_row(struct network *n, struct context *c, struct turn *t,
+                      const struct network_row *row)
+{
+    put_row(n, c, t, *row);
+    if (bytes_equal(row->problem, buf_bytes(&n->problem)))
+        return;
+    buf_reset(&n->problem);
+    buf_append(&n->problem, row->problem.data, row->problem.len);
+    c->dirty = true;
+    if (row->problem.len)
+        effect_log(t->out, LOG_ERROR_, "private networks do not work on this host: " BYTES_FMT,
+                   BYTES_ARG(row->problem));
+    else
+        effect_log(t->out, LOG_INFO_, "private networks work on this host again");
+}
+
+/* Returns this host's block; 0: it has none. */
+static uint32_t claim(struct network *n, struct context *c, struct turn *t, struct arena *mem)
+{
+    struct host_claims hosts = host_claims_read(&c->catalog, t->state, n->range, mem);
+    const struct host_claim *own = host_claims_find(&hosts, &c->self);
+    const struct member *inside = member_in_range(&c->catalog, n->range);
+    struct network_row row = {.range = n->range,
+                              .key = n->key.public_key,
+                              .port = n->port,
+                              .taken = n->status.taken,
+                              .taken_n = n->status.taken_n};
+    struct buf problem = {0};
+
+    if (own && own->valid && !inside) {
+        row.block = own->row.block;
+        row.claimed_ms = own->row.claimed_ms;
+    } else if (!inside) {
+        row.block = host_claims_deal(&hosts, &c->catalog, n->range, mem);
+        row.claimed_ms = row.block ? t->wall_us / KITH_MS : 0;
+        if (own && own->row.block && range_equal(own->row.range, n->range))
+            effect_log(t->out, LOG_WARN_,
+                       "another host claimed the block %s/24 earlier; containers with private "
+                       "networks on this host restart with new addresses",
+                       ipv4_text(own->row.block).s);
+    }
+    find_problem(n, inside, row.block, &problem);
+    if (!problem.len)
+        compare_ranges(n, &c->catalog, &hosts, row.claimed_ms, &problem);
+    row.problem = buf_bytes(&problem);
+    write_row(n, c, t, &row);
+    buf_deinit(&problem);
+    return row.block;
+}
+
+/* ---- the plan ---- */
+
+static uint64_t hash_names(const struct network_plan *plan)
+{
+    struct buf text = {0};
+
+    for (uint32_t k = 0; k < plan->names_n; k++) {
+        if (plan->names[k].kind == PLAN_NAME_KIND_SERVICE)
+            plan_name_encode(&text, &plan->names[k]);
+    }
+    uint64_t hash = hash64(buf_bytes(&text));
+
+    buf_deinit(&text);
+    return hash;
+}
+
+static void send_plan(struct network *n, struct context *c, struct turn *t,
+                      struct network_plan *plan)
+{
+    struct buf encoded = {0};
+
+    network_plan_encode(&encoded, plan);
+    uint64_t hash = hash64(buf_bytes(&encoded));
+
+    buf_deinit(&encoded);
+    if (n->plan.number && hash == n->plan_hash)
+        return;
+    plan->number = n->plan.number + 1;
+    arena_reset(&n->plan_mem);
+    network_plan_copy(&n->plan_mem, &n->plan, plan);
+    n->plan_hash = hash;
+    n->names_hash = hash_names(plan);
+    n->after_us = t->now_us + NETWORK_GATHER_US + plan->running_n * KITH_MS / 100;
+    plan->secret = n->key.secret;
+    effects_add(t->out, &(struct effect){.kind = EFFECT_NETWORK, .network = *plan});
+    keys_wipe(&plan->secret, sizeof(plan->secret));
+    c->dirty = true;
+}
+
+static void derive_key(struct network *n)
+{
+    struct key32 secret;
+
+    keys_mac(&secret, bytes_of(n->seed.b, sizeof(n->seed.b)), "kith wireguard", (struct bytes){0});
+    keys_curve_pair_from_secret(&n->key, &secret);
+    keys_wipe(&secret, sizeof(secret));
+}
+
+static void update(struct network *n, struct planning *p)
+{
+    struct context *c = p->context;
+    struct network_plan plan = {
+        .range = n->range,
+        .port = n->port,
+        .behind_nat = !hostaddr_has(&c->host, bytes_str(c->host.reach)),
+    };
+
+    if (key32_is_zero(&n->key.public_key))
+        derive_key(n);
+    n->active = true;
+    plan.block = claim(n, c, p->turn, p->mem);
+    struct host_claims hosts = host_claims_read(&c->catalog, p->turn->state, n->range, p->mem);
+    struct private_services services =
+        private_services_read(&c->catalog, p->turn, n->range, p->mem);
+
+    private_services_record(&services, c, p->turn);
+    p->hosts = &hosts;
+    p->services = &services;
+    if (plan.block)
+        planning_fill(p, &plan);
+    p->hosts = NULL;
+    p->services = NULL;
+    n->at_us = p->at_us;
+    c->mesh_asked = c->mesh_asked || p->uses_mesh != n->uses_mesh;
+    n->uses_mesh = p->uses_mesh;
+    send_plan(n, c, p->turn, &plan);
+}
+
+/* The row changes last, so that a restarted daemon knows that there is something to remove. */
+static void retire(struct network *n, struct context *c, struct turn *t)
+{
+    send_plan(n, c, t, &(struct network_plan){.range = n->range});
+    n->uses_mesh = false;
+    if (n->status.number != n->plan.number)
+        return;
+    put_row(n, c, t, (struct network_row){0});
+    buf_reset(&n->problem);
+    n->active = false;
+}
+
+kith_time network_settle(struct network *n, struct lost *lost, const struct endpoint_set *endpoints,
+                         struct context *c, struct turn *t)
+{
+    if (!n->active && !c->catalog.networked)
+        return KITH_NEVER;
+    if (!n->dirty && t->now_us < n->at_us)
+        return n->at_us;
+    if (t->now_us < n->after_us)
+        return n->after_us;
+    struct arena mem = {0};
+
+    n->dirty = false;
+    n->at_us = KITH_NEVER;
+    if (is_used(&c->catalog))
+        update(n, &(struct planning){.context = c,
+                                     .turn = t,
+                                     .lost = lost,
+                                     .endpoints = endpoints,
+                                     .mem = &mem,
+                                     .at_us = KITH_NEVER});
+    else if (n->active)
+        retire(n, c, t);
+    arena_deinit(&mem);
+    return n->at_us;
+}

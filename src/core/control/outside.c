@@ -1,0 +1,117 @@
+/* What the world outside says, other clusters included, that concerns one part alone. */
+#include "core/control/audit/audit.h"
+#include "core/control/control_internal.h"
+#include "core/control/federation/dispatch.h"
+#include "core/control/requests/audit_requests.h"
+
+void control_exec_said(struct control *c, struct turn *t, const struct event_exec_said *e)
+{
+    exec_said(&c->reads, t, e);
+}
+
+void control_log_read(struct control *c, struct turn *t, const struct event_log_read *e)
+{
+    if (!log_list_read(&c->log_lists, &c->context, e))
+        logs_read(&c->reads, &c->context, t, e);
+}
+
+void control_acted(struct control *c, struct turn *t, const struct event *e)
+{
+    if (e->kind == EVENT_ACME)
+        https_answered(&c->https, &c->context, t, &e->acme);
+    else if (e->kind == EVENT_TELEMETRY)
+        exporting_take(&c->exporting, &e->telemetry);
+    else if (e->kind == EVENT_REMEDIATED)
+        healing_remediated(c, t, &e->remediated);
+    else
+        receivers_answered(&c->alerts.receivers, &c->alerts.rules, &c->context, t, &e->notified);
+}
+
+void control_history_read(struct control *c, struct turn *t, const struct event_history_read *e)
+{
+    control_metrics_read(&c->reads, t, e);
+}
+
+void control_audited(struct control *c, struct turn *t, const struct event_audited *e)
+{
+    audit_requests_answered(&c->reads, &c->context, t, e);
+}
+
+void control_stop(struct control *c, struct turn *t)
+{
+    audit_stop(c->context.audit, t);
+}
+
+void control_backed_up(struct control *c, struct turn *t, const struct event_backed_up *e)
+{
+    backup_done(&c->backups, t, e);
+}
+
+void control_hurry(struct control *c, struct turn *t)
+{
+    struct arena mem = {0};
+
+    if (!c->context.catalog.scaled)
+        return;
+    struct metric_value *figures =
+        arena_array(&mem, MESH_TOLD_SERVICES * MESH_TOLD_EACH + APP_METRICS_MAX * APP_METRICS_EACH,
+                    sizeof(*figures));
+    struct facts now = {.measured = figures};
+
+    now.measured_n = mesh_told_lately(&c->mesh, t->now_us, figures, &mem);
+    now.measured_n += app_metrics_tell(&c->figures.apps, t->now_us, figures + now.measured_n, &mem);
+    if (now.measured_n || c->mesh.status.services_n)
+        demand_hurry(&c->scaling.demand, &c->context, &now, &c->mesh.status, t);
+    arena_deinit(&mem);
+}
+
+void control_mesh(struct control *c, struct turn *t, struct bytes status)
+{
+    mesh_told_take(&c->mesh, status, t);
+    c->alerts.facts.mesh_out = mesh_told_works(&c->mesh) == MESH_TRUST_FAILS;
+    c->alerts.facts.ingress_bad = c->mesh.status.certificates.len > 0;
+    mesh_trust_follow(&c->mesh_trust, &c->context, t, c->endpoints.lookups.mesh_used,
+                      mesh_told_works(&c->mesh));
+    control_hurry(c, t);
+    if (mesh_addresses_hear(c->context.mesh, &c->mesh.status))
+        c->context.dirty = true; /* somebody may wait for them */
+    network_touch(&c->network, &c->context);
+}
+
+void control_network(struct control *c, struct turn *t, const struct event *e)
+{
+    if (e->kind == EVENT_LISTENERS) {
+        network_listeners(&c->network, &c->context, t, &e->listeners);
+        return;
+    }
+    network_applied(&c->network, &c->context, &e->network);
+}
+
+void control_from_remote(struct control *c, struct turn *t, const struct event_frame *e)
+{
+    hearing_receive(&c->bridges, &c->endpoints, &c->store, &c->context, t, e);
+    c->context.dirty = true;
+}
+
+uint32_t control_listens(struct control *c, const struct bytes **ret, struct arena *mem)
+{
+    return c->bridges.links ? crossing_listens(&c->bridges, ret, mem) : 0;
+}
+
+void control_topics(struct control *c, struct turn *t, const struct topic_message *messages,
+                    uint32_t n)
+{
+    crossing_send(&c->bridges, &c->context, t, messages, n);
+}
+
+bool control_take_topic(struct control *c, const struct topic_message **ret,
+                        struct bytes *ret_cluster)
+{
+    return crossing_take(&c->bridges.arrived, ret, ret_cluster);
+}
+
+void control_link(struct control *c, const struct event_link *link)
+{
+    bridges_link(&c->bridges, link);
+    c->context.dirty = c->context.dirty || c->bridges.fresh;
+}

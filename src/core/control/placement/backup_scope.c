@@ -1,0 +1,95 @@
+#include "core/control/placement/backup_scope.h"
+
+#include "core/control/placement/hold.h"
+
+static struct backup_scope begin(const struct slot *slot, struct backup_part *parts,
+                                 struct arena *mem)
+{
+    struct buf name = {0};
+
+    slot_print(&name, slot);
+    struct backup_scope scope = {
+        .slot = *slot, .slot_name = arena_bytes(mem, buf_bytes(&name)), .parts = parts};
+
+    buf_deinit(&name);
+    return scope;
+}
+
+/* False: the slot has never started. */
+static bool add_directory(struct backup_scope *scope, struct backup_part *parts,
+                          const struct catalog *c, const struct service_spec *spec,
+                          const struct placement *p)
+{
+    const struct volume *v = hold_volume(c, p);
+    struct holding data = hold_of(c, p);
+
+    if (ulid_is_zero(&data.node) || ulid_is_zero(&data.lineage) ||
+        (v && v->state == VOLUME_STATE_CREATING))
+        return false;
+    scope->node = data.node;
+    scope->moving = v ? volume_is_moving(v) || v->state == VOLUME_STATE_SWITCHING
+                      : !ulid_is_zero(&p->row.to) && !ulid_equal(&p->row.to, &data.node);
+    parts[scope->parts_n++] = (struct backup_part){
+        .name = bytes_str("data"), .id = data.lineage, .directory = spec_data_dir(spec)};
+    return true;
+}
+
+/* False: one of them has not been created yet. */
+static bool add_volumes(struct backup_scope *scope, struct backup_part *parts,
+                        const struct catalog *c, const struct service_spec *spec, struct arena *mem)
+{
+    struct bytes names[BACKUP_PARTS_MAX];
+    uint32_t n = backup_volume_names(spec, names);
+
+    for (uint32_t k = 0; k < n; k++) {
+        const struct volume *v = volumes_find(&c->volumes, names[k]);
+
+        if (!v || v->state == VOLUME_STATE_CREATING || n > BACKUP_VOLUMES_MAX)
+            return false;
+        scope->moving = scope->moving || volume_is_moving(v) ||
+                        v->state == VOLUME_STATE_SWITCHING ||
+                        (scope->parts_n && !ulid_equal(&v->home, &scope->node));
+        scope->node = v->home;
+        parts[scope->parts_n++] =
+            (struct backup_part){.name = backup_volume_part(spec, names[k], mem), .id = v->id};
+    }
+    return true;
+}
+
+/* A stopped service wants no slot, and its data still count. */
+static bool is_counted(const struct service *s, const struct slot *slot)
+{
+    if (service_every_host(s))
+        return slot->len == SLOT_NODE_LEN;
+    return slot_number(slot) < (s->counted ? s->count.count : s->stated.count);
+}
+
+uint32_t backup_scopes(const struct backup_scope **ret, const struct catalog *c,
+                       const struct service *s, struct arena *mem)
+{
+    const struct service_spec *spec = service_spec(c, s);
+    const struct slot first = slot_ordinal(0);
+    bool directories = spec && backup_has_directory(spec);
+    struct placement *p;
+    uint32_t most = 1, n = 0;
+
+    TREE_FOREACH_FROM(p, placement_tree, directories ? service_placements(s) : NULL)
+    most++;
+    struct backup_scope *all = arena_array(mem, most, sizeof(*all));
+    struct backup_part *parts = arena_array(mem, BACKUP_PARTS_MAX, sizeof(*parts));
+
+    *ret = all;
+    all[0] = begin(&first, parts, mem);
+    if (spec && !service_every_host(s) &&
+        (!directories || add_directory(all, parts, c, spec, catalog_placement(s, &first))))
+        n += add_volumes(all, parts, c, spec, mem) && all[0].parts_n;
+    TREE_FOREACH_FROM(p, placement_tree, directories ? service_placements(s) : NULL)
+    {
+        if (slot_compare(&p->slot, &first) == 0 || !is_counted(s, &p->slot))
+            continue;
+        parts = arena_alloc(mem, sizeof(*parts));
+        all[n] = begin(&p->slot, parts, mem);
+        n += add_directory(&all[n], parts, c, spec, p);
+    }
+    return n;
+}

@@ -1,0 +1,19 @@
+#ifndef KITH_CONTROL_BACKUP_SCOPE_H
+#define KITH_CONTROL_BACKUP_SCOPE_H
+/* Which host has the data that each backup of a service covers (catalog/backup_rows.h). */
+#include "core/control/catalog/backup_rows.h"
+
+struct backup_scope {
+    struct slot slot;
+    struct bytes slot_name;
+    struct ulid node;
+    const struct backup_part *parts;
+    uint32_t parts_n;
+    bool moving; /* the data are on their way to another host */
+};
+
+/* One for each slot whose data exist, in order, whether or not the service has `backup`. Returns how many. In mem. */
+uint32_t backup_scopes(const struct backup_scope **ret, const struct catalog *c,
+                       const struct service *s, struct arena *mem);
+
+#endif

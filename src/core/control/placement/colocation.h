@@ -1,0 +1,25 @@
+#ifndef KITH_CONTROL_COLOCATION_H
+#define KITH_CONTROL_COLOCATION_H
+/*
+ * How the other services on a host affect the one that is being placed (catalog/affinity.h).
+ *
+ * `with` and `not_with` rule a host out; `near` and `not_near` count like a preferred tag. Rules are symmetric: a
+ * service avoids the hosts of a service that has anti-affinity with it, and prefers the hosts of one that has affinity
+ * with it. A service that another must be `with` also prefers the hosts where that one could follow.
+ *
+ * Two coordinators may choose the same host concurrently. The host has the final decision (host/admission.h).
+ */
+#include "core/control/placement/rank.h"
+
+/* For tally_service(): sets `objection` and `shunned` of each host, adds to `liked`, and sets `awaits`. */
+void colocation_count(struct tally *t, const struct catalog *c, const struct service *s);
+
+/* For what is only thought through: one of this service would be on that host. The specification is borrowed. */
+void colocation_suppose(struct tally *t, const struct service_spec *spec, const struct ulid *node);
+
+/* Why `place` rules hosts out, for those that it does: "h1 (and 2 more) has no cache, ...; h4 lacks a tag ...". */
+void colocation_print_hosts(struct buf *out, const struct catalog *c, const struct tally *t);
+/* As the end of a sentence about the host: "has no cache, which place.with names". */
+void colocation_print(struct buf *out, const struct objection *o);
+
+#endif

@@ -1,0 +1,113 @@
+#include "core/control/placement/coordinator.h"
+
+#include "core/control/catalog/stalled_nodes.h"
+#include "core/control/placement/rank.h"
+
+/* This peer knows that the others consider it dead: they decide without it, until it has risen. */
+static bool is_held_for_dead(const struct catalog *c)
+{
+    const struct member *self = members_get(c->members, &c->self);
+
+    return self && self->state == MEMBER_STATE_DEAD && members_alive(c->members) > 0;
+}
+
+/* Whether it may decide for services. */
+static bool is_eligible(const struct catalog *c, const struct ulid *node)
+{
+    return node_lives(c, node) && !stills_have(&c->stills, c->members, node) &&
+           !(ulid_equal(node, &c->self) && is_held_for_dead(c));
+}
+
+static uint64_t score_of(const struct ulid *service, const struct member *m)
+{
+    return rank_score(service, &m->id, rank_weight(m));
+}
+
+static bool is_among(const struct ulid *node, const struct ulid *all, uint32_t n)
+{
+    while (n > 0 && !ulid_equal(node, &all[n - 1]))
+        n--;
+    return n > 0;
+}
+
+struct election { /* who has the highest score so far; of equals the first */
+    uint64_t best;
+    bool found;
+};
+
+static void stand(struct election *e, const struct member *m, uint64_t score, struct ulid *ret)
+{
+    if (e->found && score <= e->best)
+        return;
+    *e = (struct election){score, true};
+    *ret = m->id;
+}
+
+bool place_next_coordinator(const struct catalog *c, const struct ulid *service,
+                            const struct ulid *lost, uint32_t lost_n, struct ulid *ret)
+{
+    struct election e = {0};
+
+    for (const struct member *m = members_first(c->members); m; m = members_next(c->members, m)) {
+        if (is_eligible(c, &m->id) && !is_among(&m->id, lost, lost_n))
+            stand(&e, m, score_of(service, m), ret);
+    }
+    return e.found;
+}
+
+bool place_coordinator(const struct catalog *c, const struct ulid *service, struct ulid *ret)
+{
+    return place_next_coordinator(c, service, /* lost= */ NULL, /* lost_n= */ 0, ret);
+}
+
+/* As score_of(). It is noted with the voter, which changes nothing that is seen from outside. */
+static uint64_t score_of_voter(const struct catalog *c, uint32_t i, const struct ulid *service,
+                               const struct member *m)
+{
+    struct voter_score *noted = (struct voter_score *)(uintptr_t)&c->voters.scores[i];
+    uint32_t weight = rank_weight(m);
+
+    if (noted->weight != weight || !ulid_equal(&noted->elects, service))
+        *noted = (struct voter_score){
+            .elects = *service, .score = rank_score(service, &m->id, weight), .weight = weight};
+    return noted->score;
+}
+
+bool place_voter(const struct catalog *c, const struct ulid *service, struct ulid *ret)
+{
+    struct election e = {0};
+
+    if (!c->voters.stamp)
+        return place_coordinator(c, service, ret);
+    for (uint32_t i = 0; i < c->voters.n; i++) {
+        const struct member *m = members_get(c->members, &c->voters.list[i].node);
+
+        /* One of an earlier version, back after the set began, would ask without it and be refused by all. */
+        if (m && m->row && m->row->feature >= FEATURE_VOTERS && is_eligible(c, &m->id) &&
+            voters_have(c, &m->id))
+            stand(&e, m, score_of_voter(c, i, service, m), ret);
+    }
+    return e.found;
+}
+
+bool place_coordinates(const struct catalog *c, const struct ulid *service)
+{
+    const struct member *self = members_get(c->members, &c->self);
+
+    if (!self || !is_eligible(c, &self->id))
+        return false;
+    uint64_t own = score_of(service, self);
+    bool before = true; /* of equals the first */
+
+    for (const struct member *m = members_first(c->members); m; m = members_next(c->members, m)) {
+        if (m == self) {
+            before = false;
+            continue;
+        }
+        uint64_t score = score_of(service, m);
+
+        if ((score > own || (score == own && before)) && is_eligible(c, &m->id))
+            return false;
+    }
+    return true;
+}

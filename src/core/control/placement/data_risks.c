@@ -1,0 +1,155 @@
+#include "core/control/placement/data_risks.h"
+
+#include "core/control/catalog/copy_status.h"
+#include "core/control/catalog/service_status.h"
+#include "core/control/placement/backup_scope.h"
+
+struct volume_use {
+    bool mounted;
+    uint32_t copies;
+};
+
+static bool has_lost_volume(const struct catalog *c)
+{
+    for (uint32_t k = 0; k < c->volumes.count; k++) {
+        if (!node_lives(c, &c->volumes.items[k].home))
+            return true;
+    }
+    return false;
+}
+
+/* One for each volume. `mounted` is only known if a volume's host is down, as that decodes every specification. */
+static const struct volume_use *find_uses(const struct catalog *c, struct arena *mem)
+{
+    struct volume_use *uses = arena_array(mem, c->volumes.count + 1, sizeof(*uses));
+    bool any_lost = has_lost_volume(c);
+    const struct service *s;
+
+    if (!any_lost && !c->copied)
+        return uses;
+    SERVICES_FOREACH(s, c)
+    {
+        const struct service_spec *spec =
+            (any_lost || s->copied) && service_kept(c, s) ? service_spec(c, s) : NULL;
+
+        if (!spec)
+            continue;
+        VOLUME_USES_FOREACH (m, &c->volumes, spec) {
+            const struct volume *v = volumes_find(&c->volumes, m->volume);
+            struct volume_use *use = v ? &uses[v - c->volumes.items] : NULL;
+
+            if (use)
+                use->mounted = true;
+            if (use && spec->copies && spec->copies->count > use->copies)
+                use->copies = spec->copies->count;
+        }
+    }
+    return uses;
+}
+
+static uint64_t age_on(const struct turn *t, const struct volume *v, const struct ulid *node,
+                       struct arena *mem)
+{
+    struct copy_row row = copy_row_of(t->state, node, &v->pool.set, mem);
+
+    return copy_age_ms(&row.snapshot, t->wall_us / KITH_MS);
+}
+
+static struct volume_risk assess(const struct catalog *c, const struct turn *t,
+                                 const struct volume *v, struct volume_use use, struct arena *mem)
+{
+    struct volume_risk risk = {.volume = v,
+                               .unavailable = use.mounted && !node_lives(c, &v->home),
+                               .copied =
+                                   use.copies || (volume_is_pooled(v) && v->pool.policy.count)};
+    struct volume_info info = {.host = node_name(c, &v->home)};
+    struct ulid best;
+
+    copy_status_describe(&info, c, t, v, use.copies, mem);
+    risk.degraded = !risk.unavailable && info.problem.len;
+    risk.why = info.problem;
+    if (risk.unavailable)
+        risk.why = bytes_str(arena_printf(
+            mem, "its host " BYTES_FMT " is down; " BYTES_FMT, BYTES_ARG(node_called(c, &v->home)),
+            BYTES_ARG(info.problem.len ? info.problem : bytes_str("it has no standby copies"))));
+    risk.has_copy = volume_is_pooled(v) && copy_status_best(c, t, v, &best);
+    risk.copy_age_ms = risk.has_copy ? age_on(t, v, &best, mem) : 0;
+    return risk;
+}
+
+uint32_t data_risks_volumes(const struct volume_risk **ret, const struct catalog *c,
+                            const struct turn *t, struct arena *mem)
+{
+    struct volume_risk *risks = arena_array(mem, c->volumes.count + 1, sizeof(*risks));
+    const struct volume_use *uses = find_uses(c, mem);
+    uint32_t n = 0;
+
+    for (uint32_t k = 0; k < c->volumes.count; k++) {
+        risks[n] = assess(c, t, &c->volumes.items[k], uses[k], mem);
+        n += risks[n].copied || risks[n].unavailable;
+    }
+    *ret = risks;
+    return n;
+}
+
+struct backup_risk data_risks_backup(const struct catalog *c, const struct turn *t,
+                                     const struct service *s)
+{
+    const struct backup_scope *scopes;
+    struct backup_risk risk = {0};
+    struct arena mem = {0};
+
+    for (uint32_t k = 0, n = backup_scopes(&scopes, c, s, &mem); k < n; k++) {
+        struct backup_status_row status = backup_status_of(t->state, &s->id, &scopes[k].slot, &mem);
+        uint64_t own_ms = backup_age_ms(s, &status, t->wall_us / KITH_MS);
+
+        risk.age_ms = own_ms > risk.age_ms ? own_ms : risk.age_ms;
+        risk.failed += status.failures > 0;
+    }
+    risk.overdue = backup_is_overdue(service_spec(c, s)->backup, risk.age_ms);
+    arena_deinit(&mem);
+    return risk;
+}
+
+static bool is_among(const struct ulid *node, const struct ulid *nodes, uint32_t n)
+{
+    for (uint32_t k = 0; k < n; k++) {
+        if (ulid_equal(&nodes[k], node))
+            return true;
+    }
+    return false;
+}
+
+static bool keeps_majority(const struct catalog *c, const struct ulid *lost, uint32_t lost_n)
+{
+    struct quorum votes = quorum_of(c);
+
+    for (uint32_t k = 0; k < lost_n; k++)
+        votes.alive -=
+            !is_among(&lost[k], lost, k) && voters_have(c, &lost[k]) && node_lives(c, &lost[k]);
+    return quorum_lives(votes);
+}
+
+struct failover_outlook data_risks_failover(const struct catalog *c, const struct turn *t,
+                                            const struct volume *v, const struct ulid *lost,
+                                            uint32_t lost_n, struct arena *mem)
+{
+    struct ulid *left = arena_array(mem, v->pool.standbys_n + 1, sizeof(*left));
+    struct failover_outlook outlook = {.obstacle = "it has no standby copies"};
+    struct volume after = *v;
+
+    if (!volume_is_pooled(v))
+        return outlook;
+    after.pool.standbys = left;
+    after.pool.standbys_n = 0;
+    for (uint32_t k = 0; k < v->pool.standbys_n; k++) {
+        if (!is_among(&v->pool.standbys[k], lost, lost_n))
+            left[after.pool.standbys_n++] = v->pool.standbys[k];
+    }
+    outlook.obstacle = copy_status_obstacle(c, t, &after, &outlook.standby, mem);
+    if (!outlook.obstacle && !keeps_majority(c, lost, lost_n))
+        outlook.obstacle = "no majority of the voters would be left";
+    outlook.has_copy = copy_status_best(c, t, &after, &outlook.standby);
+    outlook.age_ms = outlook.has_copy ? age_on(t, v, &outlook.standby, mem) : 0;
+    return outlook;
+}

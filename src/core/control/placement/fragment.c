@@ -1,0 +1,181 @@
+#include "core/control/placement/fragment.h"
+
+static bool same_kind(const struct device_demand *a, const struct device_demand *b)
+{
+    return a->cpu_millis == b->cpu_millis && a->devices == b->devices && a->models == b->models;
+}
+
+void demand_mix_add(struct demand_mix *mix, const struct device_demand *one, uint32_t count)
+{
+    uint32_t rarest = 0;
+
+    for (uint32_t k = 0; k < mix->n; k++) {
+        if (same_kind(&mix->kinds[k], one)) {
+            mix->counts[k] += count;
+            return;
+        }
+        if (mix->counts[k] < mix->counts[rarest])
+            rarest = k;
+    }
+    if (mix->n < FRAGMENT_KINDS_MAX)
+        rarest = mix->n++;
+    else
+        count += mix->counts[rarest]; /* else one that comes often now and then never got in */
+    mix->kinds[rarest] = *one;
+    mix->counts[rarest] = count;
+}
+
+static bool model_fits(const struct leftover *host, const struct device_demand *want)
+{
+    return !want->models || (want->models & host->model);
+}
+
+/* How many units have so much left. */
+static uint32_t units_with(const struct leftover *host, uint32_t devices)
+{
+    uint32_t n = 0;
+
+    for (uint32_t k = 0; k < host->units_n; k++)
+        n += host->units[k] >= devices;
+    return n;
+}
+
+static bool devices_fit(const struct leftover *host, const struct device_demand *want)
+{
+    if (want->devices <= DEVICE_WHOLE)
+        return !want->devices || (model_fits(host, want) && units_with(host, want->devices) > 0);
+    return model_fits(host, want) && units_with(host, DEVICE_WHOLE) >= want->devices / DEVICE_WHOLE;
+}
+
+bool leftover_fits(const struct leftover *host, const struct device_demand *want)
+{
+    return host->cpu_millis >= want->cpu_millis && host->memory_bytes >= want->memory_bytes &&
+           devices_fit(host, want);
+}
+
+/* A host's devices in few numbers, since each kind of demand asks for them. */
+struct units {
+    uint32_t all, most; /* thousandths: of all, and of the one with the most left */
+    uint32_t whole;
+    uint32_t begun_n;
+    uint16_t begun[FRAGMENT_UNITS_MAX]; /* what is left of those that are given away in part */
+};
+
+static struct units look_at(const struct leftover *host)
+{
+    struct units ret = {0};
+
+    for (uint32_t k = 0; k < host->units_n; k++) {
+        uint16_t left = host->units[k];
+
+        ret.all += left;
+        ret.most = left > ret.most ? left : ret.most;
+        if (left == DEVICE_WHOLE)
+            ret.whole++;
+        else if (left > 0)
+            ret.begun[ret.begun_n++] = left;
+    }
+    return ret;
+}
+
+/* Thousandths that this kind cannot use. */
+static uint32_t lost_for(const struct leftover *host, const struct units *units,
+                         const struct device_demand *kind)
+{
+    bool share = kind->devices < DEVICE_WHOLE;
+    uint32_t lost = 0;
+
+    if (!kind->devices || host->cpu_millis < kind->cpu_millis || !model_fits(host, kind) ||
+        (share ? units->most < kind->devices : units->whole < kind->devices / DEVICE_WHOLE))
+        return units->all;
+    for (uint32_t k = 0; k < units->begun_n; k++) {
+        if (!share || units->begun[k] < kind->devices)
+            lost += units->begun[k];
+    }
+    return lost;
+}
+
+uint64_t fragment_of(const struct leftover *host, const struct demand_mix *mix)
+{
+    struct units units = look_at(host);
+    uint64_t sum = 0;
+
+    if (!units.all)
+        return 0;
+    for (uint32_t k = 0; k < mix->n; k++)
+        sum += (uint64_t)lost_for(host, &units, &mix->kinds[k]) * mix->counts[k];
+    return sum;
+}
+
+static bool is_repeated(const struct leftover *host, uint32_t unit)
+{
+    for (uint32_t k = 0; k < unit; k++) {
+        if (host->units[k] == host->units[unit])
+            return true;
+    }
+    return false;
+}
+
+/* A share of the one that loses least by it. */
+static uint64_t take_share(struct leftover *host, const struct device_demand *want,
+                           const struct demand_mix *mix, uint32_t *ret_units)
+{
+    uint64_t least = 0;
+    uint32_t best = FRAGMENT_UNITS_MAX;
+
+    for (uint32_t k = 0; k < host->units_n; k++) {
+        if (host->units[k] < want->devices || is_repeated(host, k))
+            continue;
+        host->units[k] = (uint16_t)(host->units[k] - want->devices);
+        uint64_t after = fragment_of(host, mix);
+
+        host->units[k] = (uint16_t)(host->units[k] + want->devices);
+        if (best < FRAGMENT_UNITS_MAX &&
+            (after > least || (after == least && host->units[k] >= host->units[best])))
+            continue;
+        best = k;
+        least = after;
+    }
+    if (best == FRAGMENT_UNITS_MAX) /* it does not fit */
+        return fragment_of(host, mix);
+    host->units[best] = (uint16_t)(host->units[best] - want->devices);
+    *ret_units = 1u << best;
+    return least;
+}
+
+uint64_t fragment_take(struct leftover *host, const struct device_demand *want,
+                       const struct demand_mix *mix, uint32_t *ret_units)
+{
+    uint32_t whole = want->devices / DEVICE_WHOLE;
+
+    host->cpu_millis -= want->cpu_millis;
+    host->memory_bytes -= want->memory_bytes;
+    *ret_units = 0;
+    if (want->devices % DEVICE_WHOLE)
+        return take_share(host, want, mix, ret_units);
+    for (uint32_t k = 0; whole > 0 && k < host->units_n; k++) {
+        if (host->units[k] < DEVICE_WHOLE)
+            continue;
+        host->units[k] = 0;
+        *ret_units |= 1u << k;
+        whole--;
+    }
+    return fragment_of(host, mix);
+}
+
+void fragment_give_back(struct leftover *host, const struct device_demand *want, uint32_t units)
+{
+    uint32_t each = want->devices < DEVICE_WHOLE ? want->devices : DEVICE_WHOLE;
+
+    host->cpu_millis += want->cpu_millis;
+    host->memory_bytes += want->memory_bytes;
+    for (uint32_t k = 0; k < host->units_n; k++) {
+        if (units >> k & 1)
+            host->units[k] = (uint16_t)(host->units[k] + each);
+    }
+}
+
+int64_t fragment_cost(uint64_t before, uint64_t after)
+{
+    return 100 * ((int64_t)after - (int64_t)before) + (int64_t)after;
+}

@@ -1,0 +1,201 @@
+#include "core/control/placement/hold.h"
+
+#include "core/control/services/references.h"
+
+bool hold_counts(const struct service_spec *spec)
+{
+    return spec && (spec->data == DATA_KIND_STATE || spec_uses(spec, "data"));
+}
+
+bool hold_ties(const struct service_spec *spec)
+{
+    return hold_counts(spec) || spec_has_volumes(spec);
+}
+
+const struct mount_spec *hold_host_path(const struct service_spec *spec)
+{
+    for (uint32_t k = 0; spec && spec->data == DATA_KIND_STATE && k < spec->container.mounts_n;
+         k++) {
+        if (spec->container.mounts[k].kind == MOUNT_KIND_HOST &&
+            !spec->container.mounts[k].read_only)
+            return &spec->container.mounts[k];
+    }
+    return NULL;
+}
+
+struct holding hold_as_placed(const struct catalog *c, const struct placement *p)
+{
+    const struct instance *i = p ? catalog_placed(c, p) : NULL;
+    struct holding ret = {0};
+    struct arena mem = {0};
+
+    if (!p)
+        return ret;
+    const struct instance_row *says = i ? instance_says(i, &mem) : NULL;
+
+    if (says && !ulid_is_zero(&says->data))
+        ret = (struct holding){.node = *instance_node(i), .lineage = says->data};
+    else if (!ulid_is_zero(&p->row.data_node))
+        ret = (struct holding){.node = p->row.data_node, .lineage = p->row.data};
+    else if (!says || says->started_ms) /* a host that was not heard of may have begun */
+        ret.node = p->row.node;
+    arena_deinit(&mem);
+    return ret;
+}
+
+const struct volume *hold_volume(const struct catalog *c, const struct placement *p)
+{
+    const struct service *s = p && c->volumes.directories_n ? catalog_get(c, &p->service) : NULL;
+    struct slot first = slot_ordinal(0);
+
+    if (!s || !s->known || slot_compare(&p->slot, &first) != 0)
+        return NULL;
+    return volumes_directory_of(&c->volumes, service_spec(c, s));
+}
+
+struct holding hold_of(const struct catalog *c, const struct placement *p)
+{
+    const struct volume *v = hold_volume(c, p);
+
+    return v ? (struct holding){.node = v->home, .lineage = v->id} : hold_as_placed(c, p);
+}
+
+/* Whether the data are given up because their host is gone for longer than the service waits. */
+static bool is_over(const struct lost *lost, const struct turn *t, const struct service_spec *spec,
+                    const struct ulid *node, kith_time *at_us)
+{
+    const struct lost_host *host = lost_find(lost, node);
+
+    if (!spec->data_wait_ms || !host)
+        return false;
+    kith_time until_us = host->lost_us + (kith_time)spec->data_wait_ms * KITH_MS;
+
+    if (t->now_us < until_us)
+        *at_us = kith_time_min(*at_us, until_us);
+    return t->now_us >= until_us;
+}
+
+/* It may still run there, and a cut may not make two of it. */
+static bool waits_for_owner(const struct catalog *c, const struct placement *former)
+{
+    const struct member *host = members_get(c->members, &former->row.node);
+    const struct instance *i = catalog_placed(c, former);
+
+    if (!host || host->state != MEMBER_STATE_DEAD || host->forgotten)
+        return false;
+    return !i || (i->state != INSTANCE_STATE_REFUSED && i->state != INSTANCE_STATE_FAILED &&
+                  (!i->given_up || instance_state_runs((enum instance_state)i->state)));
+}
+
+static bool slot_binds(const struct catalog *c, const struct lost *lost, const struct turn *t,
+                       const struct service_spec *spec, const struct placement *former,
+                       struct ulid *ret, kith_time *at_us)
+{
+    *ret = former->row.node;
+    if (spec->partition == PARTITION_OWNER && waits_for_owner(c, former))
+        return true;
+    if (spec->data != DATA_KIND_STATE)
+        return false;
+    *ret = hold_of(c, former).node;
+    return !ulid_is_zero(ret) && (node_lives(c, ret) || !is_over(lost, t, spec, ret, at_us));
+}
+
+bool hold_binds(const struct catalog *c, const struct lost *lost, const struct turn *t,
+                const struct service *s, const struct placement *former, struct ulid *ret,
+                kith_time *at_us)
+{
+    const struct service_spec *spec = service_spec(c, s);
+
+    if (spec && former && !hold_volume(c, former) &&
+        slot_binds(c, lost, t, spec, former, ret, at_us))
+        return true;
+    const struct volume *anchor = volumes_anchor(c, spec);
+
+    if (anchor)
+        *ret = anchor->home;
+    return anchor != NULL;
+}
+
+/* It runs, or ran, already: it goes on with what it has. Its host says what that is once it has started: until then
+ * nobody here knows, and nothing else is asked of it. */
+static bool has_data(const struct catalog *c, struct placement_row *row)
+{
+    const struct instance *i = catalog_instance(c, &row->node, &row->instance);
+    struct arena mem = {0};
+    bool ret = false;
+
+    if (i) {
+        const struct instance_row *says = instance_says(i, &mem);
+
+        row->data = says->data;
+        ret = !ulid_is_zero(&says->data) || i->state != INSTANCE_STATE_PENDING;
+    }
+    arena_deinit(&mem);
+    return ret;
+}
+
+void hold_next(const struct catalog *c, const struct service *s, const struct placement *former,
+               struct placement_row *row)
+{
+    struct holding is = hold_of(c, former);
+
+    if (!former || !hold_counts(service_spec(c, s)))
+        return;
+    row->data_from = former->row.data_from;
+    if (!ulid_is_zero(&row->node) && has_data(c, row)) {
+        row->data_node = row->node;
+        if (ulid_is_zero(&row->data) && ulid_equal(&row->instance, &former->row.instance))
+            row->data = former->row.data; /* it starts with these */
+        if (!ulid_is_zero(&row->data) && !ulid_equal(&row->data, &is.lineage))
+            row->data_from = is.lineage;
+    } else if (ulid_is_zero(&is.node)) { /* if anew, then still so */
+        row->data = ulid_is_zero(&former->row.data) ? former->row.data : row->instance;
+    } else if (ulid_is_zero(&row->node) || ulid_equal(&row->node, &is.node)) {
+        row->data = is.lineage;
+        row->data_node = is.node;
+    } else {
+        row->data = row->instance;
+        row->data_from = ulid_is_zero(&is.lineage) ? former->row.instance : is.lineage;
+    }
+}
+
+bool hold_has_moved_on(const struct placement *p, const struct instance *i)
+{
+    if (!p || p->epoch < HOLD_HANDOVER_EPOCHS || ulid_equal(&p->row.instance, instance_id(i)))
+        return false;
+    struct arena mem = {0};
+    const struct instance_row *says = instance_says(i, &mem);
+    bool moved =
+        says->epoch <= p->epoch - HOLD_HANDOVER_EPOCHS && ulid_equal(&says->data, &p->row.data);
+
+    arena_deinit(&mem);
+    return moved;
+}
+
+static const struct placement *placement_named(const struct service *s, struct bytes slot)
+{
+    struct placement *p;
+
+    TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
+    {
+        struct buf text = {0};
+
+        slot_print(&text, &p->slot);
+        bool same = bytes_equal(buf_bytes(&text), slot);
+
+        buf_deinit(&text);
+        if (same)
+            return p;
+    }
+    return NULL;
+}
+
+bool hold_is_current(const struct catalog *c, const struct data_row *row, const struct ulid *node,
+                     const struct ulid *lineage)
+{
+    const struct service *s = references_data_owner(c, row->service);
+    struct holding is = hold_of(c, s ? placement_named(s, row->slot) : NULL);
+
+    return !row->aside && ulid_equal(&is.node, node) &&
+           (ulid_is_zero(&is.lineage) || ulid_equal(&is.lineage, lineage));
+}

@@ -1,0 +1,470 @@
+#include "core/control/placement/place.h"
+
+#include "core/control/catalog/tags.h"
+#include "core/control/placement/choice.h"
+#include "core/control/placement/hold.h"
+#include "core/control/placement/placement_history.h"
+#include "core/control/placement/preempt.h"
+#include "core/control/placement/rank.h"
+#include "core/control/placement/removal.h"
+#include "core/control/placement/runs.h"
+#include "core/control/placement/slot_moves.h"
+#include "core/control/placement/spare.h"
+#include "core/control/placement/surplus.h"
+#include "core/state/journal.h"
+#include "core/wire/text.h"
+#include "lib/base/mem.h"
+#include "lib/base/plant.h"
+
+#define FILLED_MOST  500 /* slots that one turn gives a host: frames and probes wait for its end */
+#define FILLED_PAUSE (1 * KITH_MS)
+#define LOOK_MANY                                                                                  \
+    200 /* slots: of a service with more those that wait are not looked at with each change, */
+#define LOOK_SLOT                                                                                  \
+    (100 * KITH_US) /* but after so long for each, a hundred times of what that takes, */
+#define LOOK_MOST   (1 * KITH_SEC) /* at most */
+#define AWAIT_MOST  (1 * KITH_SEC) /* for a neighbour to be placed first, */
+#define AWAIT_LOOK  (50 * KITH_MS)
+#define AWAIT_AGAIN (10 * KITH_SEC) /* and not again so soon: there may be no host for that one */
+#define FRUITLESS_MOST                                                                             \
+    32 /* slots that found none, one after the other: those after them will not either */
+
+void place_deinit(struct place *p)
+{
+    avoids_deinit(&p->avoids);
+    lost_deinit(&p->lost);
+    canaries_deinit(&p->trials);
+    arena_deinit(&p->tally_mem);
+    mem_free(p->contests);
+}
+
+void place_start(struct place *p, const struct members *members, const struct turn *t)
+{
+    p->joined_us = p->joining_from_us = t->now_us;
+    p->joined_ms = t->wall_us / KITH_MS;
+    lost_start(&p->lost, members, t);
+}
+
+/* -- one slot -- */
+
+/* What became of where it was, in its host's own words where that refused it or it failed there. */
+static struct bytes explain_former(const struct context *c, const struct vacancy *v,
+                                   struct arena *mem)
+{
+    if (v->former && placement_moves(v->former) && v->former->row.reasons_n)
+        return v->former->row.reasons[0]; /* who sent it there, and why */
+    const struct instance *i = v->former ? catalog_placed(&c->catalog, v->former) : NULL;
+    bool says = i && (i->state == INSTANCE_STATE_REFUSED || i->state == INSTANCE_STATE_FAILED);
+
+    if (!v->former_name.len)
+        return bytes_str(v->why);
+    const char *text = arena_printf(
+        mem, "%s (" BYTES_FMT ")%s" BYTES_FMT, v->why, BYTES_ARG(v->former_name), says ? ": " : "",
+        BYTES_ARG(says ? instance_says(i, mem)->reason : (struct bytes){0}));
+
+    return wire_text_clip(bytes_str(text), PLACEMENT_ROW_REASONS_MAX);
+}
+
+static uint32_t explain(struct context *c, const struct vacancy *v, const struct tally_host *h,
+                        uint32_t fitting, struct arena *mem, struct bytes *lines)
+{
+    const struct service_spec *spec = service_spec(&c->catalog, v->service);
+    uint32_t n = 0;
+
+    lines[n++] = explain_former(c, v, mem);
+    if (v->slot.len == SLOT_NODE_LEN) {
+        lines[n++] = bytes_str("one instance per host");
+        return n;
+    }
+    lines[n++] = bytes_str(arena_printf(
+        mem, "%s: %u of this service there, %u placements, %u permille reserved",
+        strategy_name(spec->strategy), h->of_service, h->placements, tally_permille(h, spec)));
+    if (h->liked)
+        lines[n++] = bytes_str(arena_printf(
+            mem,
+            "it meets %u of the preferences for tags and for other services, its own and theirs",
+            h->liked));
+    lines[n++] = bytes_str(arena_printf(mem, "%u of %zu live hosts were eligible", fitting,
+                                        members_alive(c->catalog.members)));
+    return n;
+}
+
+static bool follows_failure(const struct catalog *c, const struct placement *former)
+{
+    const struct instance *i = former ? catalog_placed(c, former) : NULL;
+
+    return i && (i->state == INSTANCE_STATE_FAILED ||
+                 (former->row.failed && i->state != INSTANCE_STATE_RUNNING));
+}
+
+static bool write_ahead(struct context *c, struct turn *t, const struct service *s,
+                        const struct slot *slot, struct placement_row *row, uint64_t epochs)
+{
+    const struct placement *former = catalog_placement(s, slot);
+    const struct service_spec *spec = service_spec(&c->catalog, s);
+    struct fared fared[PLACEMENT_ROW_FARED_MAX_ITEMS];
+    struct placement_move moves[PLACEMENT_ROW_MOVES_MAX_ITEMS];
+    struct buf key = {0}, value = {0};
+    uint64_t epoch;
+
+    row->coordinator = c->self;
+    slot_moves_next(c, t, s, former, row, moves);
+    row->failed = follows_failure(&c->catalog, former);
+    if (ulid_is_zero(&row->data))
+        hold_next(&c->catalog, s, former, row);
+    if (former && ulid_is_zero(&row->to) && (s->job || ulid_equal(&row->node, &former->row.node)))
+        row->to = former->row.to;
+    if (s->job && ulid_equal(&row->to, &row->data_node)) /* its data have arrived */
+        row->to = (struct ulid){0};
+    if (spec && spec->strategy == STRATEGY_ADAPTIVE) {
+        row->fared_n = fared_next(&c->catalog, former, &row->node, fared);
+        row->fared = fared;
+    }
+    placement_key_put(&key, &s->id, slot);
+    placement_row_encode(&value, row);
+    epoch = state_major(t->state, TABLE_ID_PLACEMENT, buf_bytes(&key)) + epochs;
+    int result = context_put(c, t, TABLE_ID_PLACEMENT, buf_bytes(&key), buf_bytes(&value), epoch);
+
+    row->fared = NULL;
+    row->fared_n = 0;
+    row->moves = NULL;
+    row->moves_n = 0;
+    buf_deinit(&key);
+    buf_deinit(&value);
+    return result == 0;
+}
+
+bool place_write(struct context *c, struct turn *t, const struct service *s,
+                 const struct slot *slot, struct placement_row *row)
+{
+    return write_ahead(c, t, s, slot, row, 1);
+}
+
+bool place_hand_over(struct context *c, struct turn *t, const struct service *s,
+                     const struct slot *slot, struct placement_row *row)
+{
+    return write_ahead(c, t, s, slot, row,
+                       PLANTED(PLANT_HANDOVER_UNDONE) ? 1 : HOLD_HANDOVER_EPOCHS);
+}
+
+void place_confirm(struct context *c, struct turn *t, const struct vacancy *v)
+{
+    const struct instance *i = v->kind == VACANCY_RUNS || v->kind == VACANCY_FREE
+                                   ? v->runs
+                                   : catalog_placed(&c->catalog, v->former);
+    struct bytes reason = bytes_str(v->why);
+    struct placement_row row = {
+        .node = *instance_node(i),
+        .instance = *instance_id(i),
+        .reasons = &reason,
+        .reasons_n = 1,
+    };
+
+    if (v->kind == VACANCY_ANSWERS)
+        row.answers = members_get(c->catalog.members, &row.node)->incarnation;
+    (void)place_write(c, t, v->service, &v->slot, &row);
+}
+
+static void come_again(struct place *place, struct context *c, struct service *s, kith_time at_us)
+{
+    place->at_us = kith_time_min(place->at_us, at_us);
+    catalog_touch(&c->catalog, s);
+}
+
+/* Its host has given its room to another one. As long as its row names that host, that room would count twice. */
+static bool is_crowded_out(const struct context *c, const struct vacancy *v,
+                           const struct tally *tally)
+{
+    const struct instance *i = catalog_placed(&c->catalog, v->former);
+    const struct tally_host *h = tally_find(tally, &v->former->row.node);
+
+    return i && i->state == INSTANCE_STATE_REFUSED && v->slot.len != SLOT_NODE_LEN && h &&
+           !tally_fits(h, service_spec(&c->catalog, v->service));
+}
+
+static void unplace(struct context *c, struct turn *t, const struct vacancy *v)
+{
+    struct arena mem = {0};
+    struct bytes reason = explain_former(c, v, &mem);
+
+    (void)place_write(c, t, v->service, &v->slot,
+                      &(struct placement_row){.reasons = &reason, .reasons_n = 1});
+    arena_deinit(&mem);
+}
+
+/* Its neighbours have other coordinators, which decide at the same moment. */
+static bool awaits_neighbour(struct place *place, struct context *c, const struct turn *t,
+                             struct service *s, struct tally *tally)
+{
+    tally_service(tally, &c->catalog, s);
+    if (!tally->awaits)
+        return false;
+    if (!s->due->awaits_us || t->now_us >= s->due->awaits_us + AWAIT_AGAIN)
+        s->due->awaits_us = t->now_us;
+    if (t->now_us >= s->due->awaits_us + AWAIT_MOST)
+        return false;
+    come_again(place, c, s, t->now_us + AWAIT_LOOK);
+    return true;
+}
+
+static void fill(struct place *place, struct context *c, struct turn *t, struct vacancy *v,
+                 struct tally *tally)
+{
+    const struct service_spec *spec = service_spec(&c->catalog, v->service);
+    struct bytes lines[PLACEMENT_ROW_REASONS_MAX_ITEMS];
+    struct arena mem = {0};
+    uint32_t fitting;
+
+    tally_service(tally, &c->catalog, v->service);
+    /* What it has where it cannot stay is free again, for itself, too. */
+    bool leaves = v->former && !choice_renews(&c->catalog, v);
+
+    if (leaves)
+        tally_remove(tally, &v->former->row.node, spec);
+    const struct tally_host *h = choice_best(place, c, t, v, tally, &fitting);
+    uint32_t displaces = 0;
+
+    if (!h)
+        h = preempt_best(place, c, t, v, tally, &displaces);
+    if (!h) {
+        place->fruitless++;
+        if (leaves && is_crowded_out(c, v, tally))
+            unplace(c, t, v);
+        else if (leaves)
+            tally_add(tally, &v->former->row.node, spec);
+        come_again(place, c, v->service, t->now_us + PLACE_RETRY);
+        return;
+    }
+    struct placement_row row = {
+        .node = h->node,
+        .instance = turn_ulid(t),
+        .reasons = lines,
+        .reasons_n = explain(c, v, h, fitting, &mem, lines),
+        .displaces = displaces,
+    };
+
+    row.reasons_n += fared_explain(spec, tally, h, &mem, &lines[row.reasons_n]);
+    if (displaces)
+        lines[row.reasons_n++] =
+            bytes_str(arena_printf(&mem, "it preempts %u with a lower priority there", displaces));
+
+    place->filled++;
+    place->fruitless = 0;
+    tally_add(tally, &h->node, spec);
+    bool counted = !v->former || leaves;
+
+    if (place_write(c, t, v->service, &v->slot, &row) && counted)
+        tally->given++;
+    c->counts.placements_written++;
+    arena_deinit(&mem);
+}
+
+/* What its placement names is there, on a host that lives: it stays so until a row of the slot changes, or a member. */
+static bool is_filled(const struct catalog *c, const struct vacancy *v)
+{
+    const struct instance *i =
+        v->kind == VACANCY_NONE && v->former ? catalog_placed(c, v->former) : NULL;
+
+    return i && instance_is_of(i, &v->slot) && node_lives(c, instance_node(i));
+}
+
+/* False: it is to be looked at again, though no row of it changes. */
+static bool look_at(struct place *place, struct context *c, struct turn *t, struct service *s,
+                    const struct slot *slot, struct tally *tally)
+{
+    struct vacancy v = {.service = s, .slot = *slot, .former = catalog_placement(s, slot)};
+    kith_time others_us = place->at_us;
+
+    place->at_us = KITH_NEVER;
+    vacancy_look(place, &c->catalog, t, &v);
+    bool settled = place->at_us == KITH_NEVER && is_filled(&c->catalog, &v);
+
+    place->at_us = kith_time_min(place->at_us, others_us);
+    switch (v.kind) {
+    case VACANCY_NONE:
+        break;
+    case VACANCY_RUNS:
+        vacancy_contest(place, &v);
+        place_confirm(c, t, &v);
+        break;
+    case VACANCY_SILENT:
+    case VACANCY_ANSWERS:
+        place_confirm(c, t, &v);
+        break;
+    case VACANCY_FREE:
+        if (place->fruitless >= FRUITLESS_MOST)
+            break;
+        if (!v.runs && !place->spareless) { /* it looks at all instances */
+            v.runs = spare_find(&c->catalog, s, /* from= */ NULL);
+            place->spareless = !v.runs;
+        }
+        if (v.runs)
+            place_confirm(c, t, &v);
+        else if (place->filled >= FILLED_MOST)
+            come_again(place, c, s, t->now_us + FILLED_PAUSE);
+        else if (!awaits_neighbour(place, c, t, s, tally))
+            fill(place, c, t, &v, tally);
+        break;
+    }
+    return settled;
+}
+
+bool place_target(struct place *place, struct context *c, struct turn *t, struct service *s,
+                  const struct slot *slot, const struct ulid *wanted, struct ulid *ret)
+{
+    const struct service_spec *spec = service_spec(&c->catalog, s);
+    struct vacancy v = {.service = s, .slot = *slot};
+    struct arena mem = {0};
+    struct tally tally = {.mem = &mem};
+    const struct tally_host *h = NULL;
+    uint32_t fitting;
+
+    tally_service(&tally, &c->catalog, s);
+    if (!wanted)
+        h = choice_best(place, c, t, &v, &tally, &fitting);
+    for (size_t k = 0; wanted && k < tally.count && !h; k++) {
+        if (ulid_equal(&tally.hosts[k].node, wanted) && tally_fits(&tally.hosts[k], spec))
+            h = &tally.hosts[k];
+    }
+    if (h)
+        *ret = h->node;
+    arena_deinit(&mem);
+    return h != NULL;
+}
+
+/* -- one service -- */
+
+static void fill_hosts(struct place *place, struct context *c, struct turn *t, struct service *s,
+                       struct tally *tally)
+{
+    tally_service(tally, &c->catalog, s);
+    for (size_t k = 0; k < tally->count; k++) {
+        struct slot slot = slot_node(&tally->hosts[k].node);
+
+        if (!tally->hosts[k].barred)
+            (void)look_at(place, c, t, s, &slot, tally);
+    }
+}
+
+/* Those that wait are not looked at with every row of a service with thousands: that would be all that a coordinator
+ * does. Those of which a row changed are. */
+static bool is_looked_at_too_often(const struct turn *t, const struct slots_due *due,
+                                   kith_time *ret_again_us)
+{
+    *ret_again_us = due->looked_us + kith_time_min(due->n * LOOK_SLOT, LOOK_MOST);
+    return due->n >= LOOK_MANY && due->looked_us && t->now_us < *ret_again_us &&
+           t->now_us != due->looked_us;
+}
+
+/* True: those that wait were looked at, too. */
+static bool fill_numbers(struct place *place, struct context *c, struct turn *t, struct service *s,
+                         struct tally *tally)
+{
+    struct slots_due *due = s->due;
+    uint32_t k = 0;
+    kith_time again_us;
+
+    slots_due_count(due, service_wanted(&c->catalog, s));
+    bool often = is_looked_at_too_often(t, due, &again_us);
+
+    while (slots_due_take(due, k, /* waiting_too= */ !often, &k)) {
+        struct slot slot = slot_ordinal(k);
+
+        if (!look_at(place, c, t, s, &slot, tally))
+            slots_due_wait(due, k);
+        k++;
+    }
+    if (!often)
+        due->looked_us = place->filled < FILLED_MOST ? t->now_us : 0;
+    else if (slots_due_any_waits(due))
+        come_again(place, c, s, again_us);
+    return !often;
+}
+
+/* False: there is little to be said about the whole of it. */
+static bool fill_all(struct place *place, struct context *c, struct turn *t, struct service *s,
+                     struct tally *tally)
+{
+    place->fruitless = 0;
+    place->spareless = false;
+    if (!service_every_host(s))
+        return fill_numbers(place, c, t, s, tally);
+    fill_hosts(place, c, t, s, tally);
+    return true;
+}
+
+/* Whether this peer places the service. Kept until a member changes: it is asked with every row. */
+static bool coordinates(const struct context *c, struct service *s)
+{
+    enum { UNKNOWN, DOES, DOES_NOT };
+
+    if (s->decides == UNKNOWN)
+        s->decides = place_coordinates(&c->catalog, &s->id) ? DOES : DOES_NOT;
+    if (s->decides == DOES && !s->due) {
+        s->due = slots_due_new();
+    } else if (s->decides == DOES_NOT && s->due) {
+        slots_due_free(s->due);
+        s->due = NULL;
+    }
+    return s->decides == DOES;
+}
+
+static void decide(struct place *place, struct context *c, struct turn *t, struct service *s,
+                   struct tally *tally)
+{
+    if (!coordinates(c, s) || removal_settle(place, c, t, s))
+        return;
+    if (service_is_alias(&c->catalog, s)) {
+        surplus_withdraw_all(c, t, s, "another service of this name is in effect");
+    } else if (s->job) {
+        if (service_active(&c->catalog, s))
+            runs_settle(place, c, t, s);
+    } else if (service_active(&c->catalog, s)) {
+        if (s->due->beyond || service_every_host(s))
+            surplus_withdraw(c, t, s);
+        if (fill_all(place, c, t, s, tally))
+            version_check_settle(place, c, t, s, &place->at_us);
+    }
+}
+
+static void touch_jobs(struct catalog *c)
+{
+    struct service *s;
+
+    SERVICES_FOREACH(s, c)
+    {
+        if (s->job)
+            catalog_touch(c, s);
+    }
+}
+
+kith_time place_settle(struct place *place, struct context *c, struct turn *t)
+{
+    bool again = t->now_us >= place->at_us;
+    struct ulid after = {{0}};
+    struct service *s;
+
+    if (c->halting)
+        return t->now_us + PLACE_RETRY;
+    if (t->now_us != place->filled_us)
+        place->filled = 0; /* a turn settles in several rounds */
+    place->filled_us = t->now_us;
+    if (again) {
+        avoids_forget(&place->avoids, t->now_us);
+        lost_time(&place->lost, t->now_us);
+        place->at_us = KITH_NEVER;
+        SERVICES_FOREACH(s, &c->catalog)
+        catalog_touch(&c->catalog, s);
+    }
+    if (t->now_us >= place->runs_us) {
+        place->runs_us = KITH_NEVER;
+        touch_jobs(&c->catalog);
+    }
+    place->tally.mem = &place->tally_mem;
+    tally_keep(&place->tally, &c->catalog);
+    while ((s = catalog_take_touched(&c->catalog, &after)) != NULL) {
+        after = s->id;
+        decide(place, c, t, s, &place->tally);
+    }
+    return kith_time_min(place->at_us, place->runs_us);
+}

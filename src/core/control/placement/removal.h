@@ -1,0 +1,25 @@
+#ifndef KITH_CONTROL_REMOVAL_H
+#define KITH_CONTROL_REMOVAL_H
+/*
+ * Completes the removal of a service: its coordinator deletes all its rows once none of its instances runs.
+ *
+ * The other side of a network partition may have kept using the service in the meantime. Its writes are resolved as
+ * follows:
+ * - A placement with a higher epoch is deleted, and the instance that it started stops (host.h).
+ * - After a change of count or state, or a restart, the service stays removed, since its specification is gone. The
+ *   instances that the change started stop first.
+ * - A new specification shows that a user wants the service. So it continues to exist and gets its name back, unless
+ *   another service has taken the name.
+ */
+#include "core/control/common/context.h"
+
+struct place;
+
+/* As the coordinator of a service, which may be one that only others' rows speak of. True: it is gone or
+ * going, and may be freed: it is not to be looked at again. */
+bool removal_settle(struct place *place, struct context *c, struct turn *t, struct service *s);
+
+/* Deletes all rows of a service, and its names, whatever runs of it. `id` and `name` do not point into the catalog. */
+void removal_now(struct context *c, struct turn *t, const struct ulid *id, struct bytes name);
+
+#endif

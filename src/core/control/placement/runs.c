@@ -1,0 +1,427 @@
+#include "core/control/placement/runs.h"
+
+#include "core/control/common/context.h"
+#include "core/control/placement/choice.h"
+#include "core/control/placement/hold.h"
+#include "core/control/placement/place.h"
+#include "core/control/placement/waiting.h"
+#include "core/control/services/claims.h"
+#include "core/control/services/schedule.h"
+#include "core/state/journal.h"
+#include "lib/base/hlc.h"
+#include "lib/base/plant.h"
+
+/* What is known of one job. */
+struct job {
+    struct service *service;
+    const struct job_spec *says;
+    struct slot slot;
+    const struct placement *placed; /* NULL: it never was */
+    struct job_row claims;          /* lists in mem */
+    struct arena mem;
+    int64_t now_ms;
+    int64_t next_ms; /* after the run that is being placed; 0: none, or nobody knows */
+};
+
+static void look_at(struct job *j, const struct context *c, const struct turn *t, struct service *s)
+{
+    *j = (struct job){.service = s,
+                      .says = &service_spec(&c->catalog, s)->job,
+                      .slot = slot_ordinal(0),
+                      .now_ms = t->wall_us / KITH_MS};
+    j->placed = catalog_placement(s, &j->slot);
+    j->claims = claims_read(t->state, &s->id, &j->mem);
+}
+
+static void come_again(struct place *place, const struct turn *t, kith_time in_us)
+{
+    place->runs_us = kith_time_min(place->runs_us, t->now_us + kith_time_min(in_us, RUNS_LOOK));
+}
+
+/* ---- its slot ---- */
+
+/* The slot is empty; what was due until then is over. */
+static void withdraw(struct context *c, struct turn *t, struct job *j, int64_t until_ms,
+                     const char *why)
+{
+    struct bytes reason = bytes_str(why);
+    struct placement_row row = {.reasons = &reason, .reasons_n = 1, .run_ms = until_ms};
+
+    (void)place_write(c, t, j->service, &j->slot, &row);
+}
+
+/* Others are to know that it waits. */
+static void tell_waiting(struct context *c, struct turn *t, struct job *j, int64_t run_ms)
+{
+    const struct placement_row *is = j->placed ? &j->placed->row : NULL;
+    struct bytes reason = bytes_str("no host has room for its run");
+    struct placement_row row = {.reasons = &reason,
+                                .reasons_n = 1,
+                                .run_ms = is ? is->run_ms : 0,
+                                .waits_ms = run_ms,
+                                .next_ms = j->next_ms};
+
+    if (!is || (ulid_is_zero(&is->node) && is->waits_ms != run_ms))
+        (void)place_write(c, t, j->service, &j->slot, &row);
+}
+
+/* On the host that is best now. */
+static bool place_run(struct place *place, struct context *c, struct turn *t, struct job *j,
+                      const struct ulid *run, int64_t run_ms, const char *why)
+{
+    struct vacancy v = {.service = j->service, .slot = j->slot, .former = j->placed};
+    struct tally tally = {.mem = &j->mem};
+    struct bytes reason = bytes_str(why);
+    uint32_t fitting;
+
+    struct wait_place own = {.service = j->service->id,
+                             .priority = service_spec(&c->catalog, j->service)->priority,
+                             .next_ms = j->next_ms,
+                             .since_ms = run_ms};
+
+    tally_service(&tally, &c->catalog, j->service);
+    waiting_reserve(place, c, t, &own, &tally);
+    tally_service(&tally, &c->catalog, j->service);
+    if (j->placed) /* what it has where it was not started is free for it */
+        tally_remove(&tally, &j->placed->row.node, service_spec(&c->catalog, j->service));
+    const struct tally_host *h = choice_best(place, c, t, &v, &tally, &fitting);
+
+    if (!h) {
+        if (j->says->kind != JOB_KIND_MANUAL)
+            tell_waiting(c, t, j, run_ms);
+        come_again(place, t, PLACE_RETRY);
+        return false;
+    }
+    struct placement_row row = {
+        .node = h->node, .instance = *run, .reasons = &reason, .reasons_n = 1, .run_ms = run_ms};
+
+    bool done = place_write(c, t, j->service, &j->slot, &row);
+
+    c->counts.placements_written += done;
+    return done;
+}
+
+/* ---- times that have passed ---- */
+
+/* By the wall clock of the one who placed it; zero while that is ahead. */
+static kith_time age_us(const struct turn *t, const struct placement *p)
+{
+    struct row row;
+
+    content_read(p->content, &row);
+    kith_time us = t->wall_us - hlc_wall_us(row.version.minor);
+
+    return us > 0 ? us : 0;
+}
+
+/* Since when a run for this time could begin: one that was to wait for another's end, since that. */
+static int64_t ready_ms(const struct job *j, const struct turn *t, int64_t run_ms)
+{
+    int64_t free_ms = j->placed ? j->now_ms - age_us(t, j->placed) / KITH_MS : 0;
+
+    return j->says->overlap == OVERLAP_QUEUE && free_ms > run_ms ? free_ms : run_ms;
+}
+
+static bool is_late(const struct job *j, int64_t run_ms)
+{
+    return j->now_ms > run_ms + RUNS_LATE / KITH_MS;
+}
+
+static bool is_missed(const struct job *j, int64_t run_ms)
+{
+    return j->says->missed == MISSED_SKIP && is_late(j, run_ms);
+}
+
+static void tell_missed(const struct turn *t, const struct job *j)
+{
+    journal_add(t->journal, j->now_ms, "job-missed", j->service->row.name,
+                "no host could start it in time%s",
+                j->says->missed == MISSED_SKIP ? "" : ": it runs now");
+}
+
+/* ---- a run that was placed ---- */
+
+enum run_course {
+    RUN_GOES_ON, /* or is about to begin */
+    RUN_OVER,
+    RUN_FREE, /* its host will not start it */
+};
+
+/* Another host may have it, or after RUNS_AVOID the same again. */
+static enum run_course refused(struct place *place, const struct turn *t, const struct placement *p)
+{
+    avoid_host(&place->avoids, p, RUNS_AVOID, t->now_us);
+    return RUN_FREE;
+}
+
+/* Nobody was granted it yet. */
+static enum run_course unclaimed(struct place *place, struct context *c, struct turn *t,
+                                 struct job *j)
+{
+    const struct placement *p = j->placed;
+    const struct instance *i = catalog_placed(&c->catalog, p);
+
+    if (p->row.run_ms <= j->claims.floor_ms)
+        return RUN_OVER;
+    if (is_missed(j, ready_ms(j, t, p->row.run_ms))) {
+        tell_missed(t, j);
+        return RUN_OVER;
+    }
+    come_again(place, t, RUNS_LOOK);
+    if (!node_lives(&c->catalog, &p->row.node))
+        return RUN_FREE;
+    kith_time wait_us = vacancy_unheard_wait(place, age_us(t, p), t->now_us);
+
+    if (i ? i->state == INSTANCE_STATE_REFUSED : wait_us == 0)
+        return refused(place, t, p);
+    if (!i)
+        come_again(place, t, wait_us);
+    return RUN_GOES_ON;
+}
+
+/* A host that is silent may still run it. */
+static enum run_course silent(struct place *place, const struct context *c, const struct turn *t,
+                              const struct ulid *node)
+{
+    const struct lost_host *lost = lost_find(&place->lost, node);
+    const struct member *m = members_get(c->catalog.members, node);
+    kith_time until_us = lost ? lost->lost_us + RUNS_LOST : t->now_us;
+
+    if (!m || m->state == MEMBER_STATE_LEFT || t->now_us >= until_us)
+        return RUN_OVER;
+    come_again(place, t, until_us - t->now_us);
+    return RUN_GOES_ON;
+}
+
+/* Its host withdrew it before the grant arrived there, and starts it when the placement names that host again. */
+static bool awaits_placement(const struct instance *i)
+{
+    struct arena mem = {0};
+    bool awaits = i && i->state == INSTANCE_STATE_STOPPED && !i->done &&
+                  !instance_says(i, &mem)->started_ms && !PLANTED(PLANT_UNSTARTED_RUN_OVER);
+
+    arena_deinit(&mem);
+    return awaits;
+}
+
+static void place_at_holder(struct context *c, struct turn *t, struct job *j,
+                            const struct job_run *run)
+{
+    struct bytes reason = bytes_str("it was granted the run");
+    struct placement_row row = {.node = run->node,
+                                .instance = run->id,
+                                .reasons = &reason,
+                                .reasons_n = 1,
+                                .run_ms = run->run_ms};
+
+    (void)place_write(c, t, j->service, &j->slot, &row);
+}
+
+/* That host started it, or will. */
+static enum run_course claimed(struct place *place, struct context *c, struct turn *t,
+                               struct job *j, const struct job_run *run)
+{
+    const struct instance *i = catalog_instance(&c->catalog, &run->node, &run->id);
+    struct arena mem = {0};
+
+    if (!node_lives(&c->catalog, &run->node))
+        return i && i->done ? RUN_OVER : silent(place, c, t, &run->node);
+    if (!i) { /* its row is on its way, or was dropped long ago */
+        come_again(place, t, RUNS_LOOK);
+        return j->now_ms > run->run_ms + RUNS_LATE / KITH_MS ? RUN_OVER : RUN_GOES_ON;
+    }
+    if (i->state == INSTANCE_STATE_PENDING || instance_state_runs((enum instance_state)i->state) ||
+        awaits_placement(i))
+        return RUN_GOES_ON;
+    bool never = i->state == INSTANCE_STATE_REFUSED && !instance_says(i, &mem)->started_ms;
+
+    arena_deinit(&mem);
+    return never ? refused(place, t, j->placed) : RUN_OVER;
+}
+
+static void tell_end(struct context *c, struct turn *t, const struct job *j,
+                     const struct job_run *run)
+{
+    const struct instance *i = run ? catalog_instance(&c->catalog, &run->node, &run->id) : NULL;
+
+    if (run && awaits_placement(i))
+        journal_add(t->journal, t->wall_us / KITH_MS, "job-lost", j->service->row.name,
+                    "run %s was granted to " BYTES_FMT
+                    ", which went away before it reported a start",
+                    ulid_text(&run->id).s, BYTES_ARG(node_name(&c->catalog, &run->node)));
+    else if (run && !(i && (i->done || i->state == INSTANCE_STATE_STOPPED)))
+        journal_add(t->journal, t->wall_us / KITH_MS, "job-lost", j->service->row.name,
+                    "the result of run %s on " BYTES_FMT " is unknown: it is not repeated",
+                    ulid_text(&run->id).s, BYTES_ARG(node_name(&c->catalog, &run->node)));
+}
+
+static void follow(struct place *place, struct context *c, struct turn *t, struct job *j)
+{
+    const struct placement *p = j->placed;
+    const struct job_run *run = claims_find(&j->claims, &p->row.instance);
+    struct ulid id = p->row.instance;
+
+    switch (run ? claimed(place, c, t, j, run) : unclaimed(place, c, t, j)) {
+    case RUN_OVER:
+        tell_end(c, t, j, run);
+        withdraw(c, t, j, j->says->overlap == OVERLAP_QUEUE ? p->row.run_ms : j->now_ms,
+                 "the run has finished");
+        break;
+    case RUN_FREE:
+        if (age_us(t, p) <
+            PLACE_RETRY) /* else two that see the hosts otherwise answer each other */
+            come_again(place, t, PLACE_RETRY - age_us(t, p));
+        else
+            (void)place_run(place, c, t, j, &id, p->row.run_ms, "its host did not start it");
+        break;
+    case RUN_GOES_ON:
+        if (run && !ulid_equal(&run->node, &p->row.node))
+            place_at_holder(c, t, j, run);
+        break;
+    }
+}
+
+/* ---- the next one ---- */
+
+/* When the service was last changed: what was due before was another one's. */
+static int64_t changed_ms(const struct service *s)
+{
+    struct row row;
+
+    content_read(s->contents[0], &row);
+    return hlc_wall_us(row.version.minor) / KITH_MS;
+}
+
+/* What is later than now was said by a clock that was ahead. */
+static void reach(int64_t *last_ms, int64_t ms, int64_t now_ms)
+{
+    if (ms > *last_ms && ms <= now_ms)
+        *last_ms = ms;
+}
+
+/* Nothing that was due until then is to run. */
+static int64_t settled_ms(const struct job *j)
+{
+    int64_t last_ms = 0;
+
+    reach(&last_ms, changed_ms(j->service), j->now_ms);
+    reach(&last_ms, j->placed ? j->placed->row.run_ms : 0, j->now_ms);
+    for (uint32_t k = 0; k < j->claims.runs_n; k++)
+        reach(&last_ms, j->claims.runs[k].run_ms, j->now_ms);
+    return last_ms;
+}
+
+/* The one run of a version; false: it was. */
+static bool is_due_once(const struct job *j, struct ulid *ret, int64_t *ret_ms)
+{
+    *ret_ms = ulid_ms(&j->service->row.spec);
+    *ret = claims_run_id(&j->service->id, *ret_ms);
+    return j->says->kind == JOB_KIND_ONCE && !claims_find(&j->claims, ret) &&
+           *ret_ms > j->claims.floor_ms;
+}
+
+/* The run of a `once` job was granted, but the placement that named its host has lost against an empty one. */
+static bool resume_once(struct context *c, struct turn *t, struct job *j, const struct ulid *id)
+{
+    const struct job_run *run = j->says->kind == JOB_KIND_ONCE ? claims_find(&j->claims, id) : NULL;
+
+    if (!run || !node_lives(&c->catalog, &run->node) ||
+        !awaits_placement(catalog_instance(&c->catalog, &run->node, id)))
+        return false;
+    place_at_holder(c, t, j, run);
+    return true;
+}
+
+static void begin(struct place *place, struct context *c, struct turn *t, struct job *j)
+{
+    struct schedule schedule;
+    const struct tz *tz;
+    struct ulid run;
+    int64_t run_ms;
+
+    if (is_due_once(j, &run, &run_ms)) {
+        (void)place_run(place, c, t, j, &run, run_ms, "it was applied");
+        return;
+    }
+    if (resume_once(c, t, j, &run) || zones_get(&c->zones, t, j->says->zone, &tz) != ZONES_KNOWN)
+        return;
+    schedule_look(j->says, tz, ulid_ms(&j->service->id), settled_ms(j), j->now_ms, &schedule);
+    if (schedule.next_ms != INT64_MAX) {
+        j->next_ms = schedule.next_ms;
+        come_again(place, t, schedule.next_ms * KITH_MS - t->wall_us);
+    }
+    run = claims_run_id(&j->service->id, schedule.due_ms);
+    if (!schedule.due_ms || claims_find(&j->claims, &run))
+        return;
+    int64_t since_ms = ready_ms(j, t, schedule.due_ms);
+
+    if (is_late(j, since_ms))
+        tell_missed(t, j);
+    if (is_missed(j, since_ms))
+        withdraw(c, t, j, j->now_ms, "its scheduled time had passed");
+    else
+        (void)place_run(place, c, t, j, &run, schedule.due_ms, "its scheduled time has come");
+}
+
+void runs_settle(struct place *place, struct context *c, struct turn *t, struct service *s)
+{
+    struct job j;
+
+    look_at(&j, c, t, s);
+    if (j.placed && !ulid_is_zero(&j.placed->row.node))
+        follow(place, c, t, &j);
+    else if (!service_running(&c->catalog, s))
+        begin(place, c, t, &j);
+    else
+        come_again(place, t, RUNS_LOOK);
+    arena_deinit(&j.mem);
+}
+
+int64_t runs_next_ms(struct context *c, struct turn *t, const struct service *s)
+{
+    const struct service_spec *spec = service_spec(&c->catalog, s);
+    struct schedule schedule = {.next_ms = INT64_MAX};
+    const struct tz *tz;
+
+    if (spec && service_active(&c->catalog, s) &&
+        zones_get(&c->zones, t, spec->job.zone, &tz) == ZONES_KNOWN)
+        schedule_look(&spec->job, tz, ulid_ms(&s->id), /* after_ms= */ INT64_MAX,
+                      t->wall_us / KITH_MS, &schedule);
+    return schedule.next_ms == INT64_MAX ? 0 : schedule.next_ms;
+}
+
+bool runs_wait_for_data(const struct catalog *c, const struct service *s, struct ulid *ret)
+{
+    const struct placement *p = service_placements(s);
+
+    *ret = hold_of(c, p).node;
+    return p && p->row.waits_ms && service_spec(c, s)->data == DATA_KIND_STATE &&
+           !ulid_is_zero(ret) && !node_lives(c, ret);
+}
+
+/* Its host says that the run has ended: the coordinator is about to withdraw it. */
+static bool has_ended(const struct context *c, const struct job *j)
+{
+    const struct instance *i = catalog_placed(&c->catalog, j->placed);
+
+    return i && i->done;
+}
+
+const char *runs_start(struct place *place, struct context *c, struct turn *t, struct service *s,
+                       struct ulid *ret)
+{
+    const char *why = NULL;
+    struct job j;
+
+    look_at(&j, c, t, s);
+    int64_t last_ms = settled_ms(&j), run_ms = j.now_ms > last_ms ? j.now_ms : last_ms + 1;
+
+    *ret = claims_run_id(&s->id, run_ms);
+    if ((j.placed && !ulid_is_zero(&j.placed->row.node) && !has_ended(c, &j)) ||
+        service_running(&c->catalog, s))
+        why = "a run is in progress: another one can start when it has finished";
+    else if (!place_run(place, c, t, &j, ret, run_ms, "a user requested the run"))
+        why = "no host can run it now";
+    arena_deinit(&j.mem);
+    return why;
+}

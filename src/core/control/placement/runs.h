@@ -1,0 +1,41 @@
+#ifndef KITH_CONTROL_RUNS_H
+#define KITH_CONTROL_RUNS_H
+/*
+ * Schedules the runs of jobs. A job is a service with one slot, which is empty between runs. Its coordinator (place.h)
+ * assigns the slot to a host when a run is due. The instance's id is derived from the service and the scheduled time,
+ * so two coordinators refer to the same run. The host starts the run once it is granted (catalog/claims.h); until then,
+ * the run can be reassigned to another host. When the run has exited, the slot is withdrawn.
+ *
+ *   a run is due, and none is active     it is placed on the host that an instance would get
+ *   a run is active                      no other starts: runs that become due in the meantime are skipped, or become
+ *                                        one run after it exits, as `overlap` specifies
+ *   no host has capacity                 the run waits in a queue (waiting.h)
+ *   a run is RUNS_LATE overdue           as `missed` specifies
+ *   the host that has the grant is lost  the run may continue there: the slot is free after RUNS_LOST, and the run is
+ *                                        not repeated
+ *
+ * Schedules use the wall clock, which may be changed, so it is checked every RUNS_LOOK.
+ */
+#include "core/control/placement/vacancy.h"
+
+#define RUNS_LATE  (60 * KITH_SEC)
+#define RUNS_AVOID (10 * KITH_SEC) /* a host that did not start one */
+#define RUNS_LOST  VACANCY_BACK
+#define RUNS_LOOK  (30 * KITH_SEC)
+
+struct context;
+
+/* For a job that is to run, at its coordinator. place->runs_us is lowered to when to come again. */
+void runs_settle(struct place *place, struct context *c, struct turn *t, struct service *s);
+
+/* Begins a run now, at whichever peer, of a job that is to run. NULL: it is placed; else why not, for people. */
+const char *runs_start(struct place *place, struct context *c, struct turn *t, struct service *s,
+                       struct ulid *ret);
+
+/* When it is due next, as this peer knows; 0: it has no times, or its zone is not known here. */
+int64_t runs_next_ms(struct context *c, struct turn *t, const struct service *s);
+
+/* A run is due, and waits for a host that is not there and has the job's data: *ret. */
+bool runs_wait_for_data(const struct catalog *c, const struct service *s, struct ulid *ret);
+
+#endif

@@ -1,0 +1,79 @@
+#include "core/control/placement/slot_moves.h"
+
+#include "core/control/catalog/versions.h"
+#include "core/state/cordon_rows.h"
+#include "core/wire/text.h"
+#include "lib/base/hlc.h"
+
+static struct placement_move move_of(const struct placement_row *row, int64_t at_ms)
+{
+    struct placement_move ret = {.node = row->node, .at_ms = at_ms, .cause = row->cause};
+
+    if (row->reasons_n)
+        ret.why = wire_text_clip(row->reasons[0], PLACEMENT_MOVE_WHY_MAX);
+    return ret;
+}
+
+struct placement_move slot_moves_first(const struct placement *p)
+{
+    struct row held;
+
+    content_read(p->content, &held);
+    return move_of(&p->row, hlc_wall_us(held.version.minor) / KITH_MS);
+}
+
+static struct ulid drain_command(const struct state *state, const struct ulid *node)
+{
+    struct arena mem = {0};
+    const char *key = arena_printf(&mem, DRAINED_PREFIX "%s", ulid_text(node).s);
+    const struct row *row = state_get(state, TABLE_ID_CLUSTER, bytes_str(key));
+    struct stay_row says;
+    struct wire_error err;
+    bool there = row && !stay_row_decode(&says, row->value, &mem, &err);
+
+    arena_deinit(&mem);
+    return there ? says.command : (struct ulid){0};
+}
+
+/* Zero: no command did, but something that happened, such as the loss of a host. */
+static struct ulid cause_of(const struct context *c, const struct turn *t, const struct service *s,
+                            const struct placement *former, const struct placement_row *row)
+{
+    if (former && placement_moves(former))
+        return former->row.cause;
+    if (!former || ulid_is_zero(&former->row.node) || ulid_is_zero(&row->node))
+        return version_last_change(t->state, &s->id).command;
+    if (drains_has(&c->drains, &former->row.node))
+        return drain_command(t->state, &former->row.node);
+    if (ulid_equal(&former->row.instance, &row->instance))
+        return former->row.cause;
+    const struct instance *i = catalog_placed(&c->catalog, former);
+    struct arena mem = {0};
+    bool renews = i && instance_says(i, &mem)->renews;
+
+    arena_deinit(&mem);
+    return renews ? s->row.command : (struct ulid){0};
+}
+
+void slot_moves_next(const struct context *c, const struct turn *t, const struct service *s,
+                     const struct placement *former, struct placement_row *row,
+                     struct placement_move room[PLACEMENT_ROW_MOVES_MAX_ITEMS])
+{
+    if (ulid_is_zero(&row->cause))
+        row->cause = s->job ? s->row.command : cause_of(c, t, s, former, row);
+    if (!former || s->job)
+        return;
+    const struct placement_row *was = &former->row;
+    bool stays = ulid_equal(&was->node, &row->node);
+    uint32_t n = 0;
+
+    if (!was->moves_n) /* the row that says how it came there is overwritten now */
+        room[n++] = slot_moves_first(former);
+    for (uint32_t k = !stays && was->moves_n == PLACEMENT_ROW_MOVES_MAX_ITEMS; k < was->moves_n;
+         k++)
+        room[n++] = was->moves[k];
+    if (!stays)
+        room[n++] = move_of(row, t->wall_us / KITH_MS);
+    row->moves = room;
+    row->moves_n = n;
+}

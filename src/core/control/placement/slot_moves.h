@@ -1,0 +1,17 @@
+#ifndef KITH_CONTROL_SLOT_MOVES_H
+#define KITH_CONTROL_SLOT_MOVES_H
+/*
+ * The history in a placement, for `kith blame`: the command that caused it, and the slot's last changes of host. A
+ * slot's first row has no such list. Neither has a job's, since each run gets its host separately.
+ */
+#include "core/control/common/context.h"
+
+/* Fills in `cause`, unless that is given, and `moves`, which then points to `room`. */
+void slot_moves_next(const struct context *c, const struct turn *t, const struct service *s,
+                     const struct placement *former, struct placement_row *row,
+                     struct placement_move room[PLACEMENT_ROW_MOVES_MAX_ITEMS]);
+
+/* How a slot without a list came to its host. */
+struct placement_move slot_moves_first(const struct placement *p);
+
+#endif

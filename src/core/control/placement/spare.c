@@ -1,0 +1,77 @@
+#include "core/control/placement/spare.h"
+
+#include "core/control/placement/hold.h"
+
+/* It is well, and could have any slot. */
+static bool is_fit(const struct catalog *c, const struct instance *i)
+{
+    return instance_healthy(c, i) && node_lives(c, instance_node(i)) && !i->given_up &&
+           i->slot_len == SLOT_ORDINAL_LEN;
+}
+
+/* Its slot has another one. */
+static bool is_spare(const struct catalog *c, const struct instance *i)
+{
+    struct slot slot = instance_slot(i);
+    const struct placement *p = catalog_placement(i->service, &slot);
+    const struct instance *other = p ? catalog_placed(c, p) : NULL;
+
+    return is_fit(c, i) && other && other != i && instance_healthy(c, other);
+}
+
+static const struct instance *first_of(const struct catalog *c, const struct service *s,
+                                       const struct slot *slot)
+{
+    const struct sorted_list *all = service_instances(s);
+    struct sorted_list_place at = instances_of_slot(all, slot);
+    const struct instance *i;
+
+    while ((i = sorted_list_at(all, at)) != NULL && instance_is_of(i, slot)) {
+        if (is_fit(c, i))
+            return i;
+        at = sorted_list_next(all, at);
+    }
+    return NULL;
+}
+
+const struct instance *spare_find(const struct catalog *c, const struct service *s,
+                                  const struct slot *from)
+{
+    const struct service_spec *spec = service_spec(c, s);
+    const struct instance *i;
+
+    if (spec_uses(spec, "slot") || hold_ties(spec) ||
+        (spec && spec->partition != PARTITION_AVAILABLE))
+        return NULL;
+    if (from)
+        return first_of(c, s, from);
+    if (!s->spare)
+        return NULL;
+    INSTANCES_FOREACH (i, service_instances(s)) {
+        if (is_spare(c, i))
+            return i;
+    }
+    return NULL;
+}
+
+static bool is_done(const struct catalog *c, const struct service *s, const struct slot *slot)
+{
+    const struct placement *p = catalog_placement(s, slot);
+    const struct instance *i = p ? catalog_placed(c, p) : NULL;
+
+    return i && instance_done(i);
+}
+
+bool spare_wanted(const struct catalog *c, const struct service *s, struct slot *ret)
+{
+    uint32_t wanted = service_every_host(s) ? 0 : service_wanted(c, s);
+
+    for (uint32_t k = 0; k < wanted; k++) {
+        *ret = slot_ordinal(k);
+        const struct instance *i = slot_first(c, s, ret);
+
+        if (!is_done(c, s, ret) && (!i || i->state != INSTANCE_STATE_RUNNING))
+            return true;
+    }
+    return false;
+}

@@ -1,0 +1,16 @@
+#ifndef KITH_CONTROL_SPARE_H
+#define KITH_CONTROL_SPARE_H
+/*
+ * Healthy instances that their own slot does not need, because it has another instance or is beyond the count. Instead
+ * of stopping, such an instance takes over a slot that lacks a healthy one. This does not apply to services that use
+ * ${slot} or have persistent data (hold.h), whose instances are tied to their slots.
+ */
+#include "core/control/catalog/service_status.h"
+
+/* One of `from`, or of any slot that has another healthy one when `from` is NULL. NULL: none. */
+const struct instance *spare_find(const struct catalog *c, const struct service *s,
+                                  const struct slot *from);
+/* The lowest wanted slot without a healthy instance. False: there is none. */
+bool spare_wanted(const struct catalog *c, const struct service *s, struct slot *ret);
+
+#endif

@@ -1,0 +1,67 @@
+#include "core/control/placement/surplus.h"
+
+#include "core/control/common/context.h"
+#include "core/control/placement/place.h"
+#include "core/control/placement/spare.h"
+
+static bool withdraw(struct context *c, struct turn *t, const struct service *s,
+                     const struct slot *slot, const char *why)
+{
+    struct bytes reason = bytes_str(why);
+    struct placement_row row = {.reasons = &reason, .reasons_n = 1};
+
+    c->counts.placements_withdrawn++;
+    return place_write(c, t, s, slot, &row);
+}
+
+/* Before it ends a healthy one takes over a lower slot that has none. False: all have one. */
+static bool hand_down(struct context *c, struct turn *t, struct service *s, const struct slot *from)
+{
+    struct vacancy v = {.service = s,
+                        .kind = VACANCY_RUNS,
+                        .why = "the instance of a higher slot takes it over here"};
+
+    if (!spare_wanted(&c->catalog, s, &v.slot))
+        return false;
+    v.runs = spare_find(&c->catalog, s, from);
+    if (v.runs)
+        place_confirm(c, t, &v);
+    return true;
+}
+
+/* The highest that is placed and not wanted, from this one down. NULL: none. */
+static struct placement *highest_surplus(const struct catalog *c, const struct service *s,
+                                         struct placement *p)
+{
+    while (p && (ulid_is_zero(&p->row.node) || service_wants_slot(c, s, &p->slot)))
+        p = TREE_PREV(placement_tree, &s->placements, p);
+    return p;
+}
+
+void surplus_withdraw(struct context *c, struct turn *t, struct service *s)
+{
+    struct placement *p = TREE_LAST(placement_tree, &s->placements);
+    bool done = true, lacks = true;
+
+    s->due->beyond = false;
+    while (done && (p = highest_surplus(&c->catalog, s, p)) != NULL) {
+        struct slot slot = p->slot;
+
+        lacks = lacks && hand_down(c, t, s, &slot);
+        done = withdraw(c, t, s, &slot, "exceeds the service's count");
+        p = catalog_placement(s, &slot); /* the one that says so */
+    }
+}
+
+void surplus_withdraw_all(struct context *c, struct turn *t, struct service *s, const char *why)
+{
+    struct placement *p, *next;
+
+    TREE_FOREACH_SAFE(p, placement_tree, &s->placements, next)
+    {
+        struct slot slot = p->slot;
+
+        if (!ulid_is_zero(&p->row.node))
+            (void)withdraw(c, t, s, &slot, why);
+    }
+}

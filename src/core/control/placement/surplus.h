@@ -1,0 +1,15 @@
+#ifndef KITH_CONTROL_SURPLUS_H
+#define KITH_CONTROL_SURPLUS_H
+/*
+ * Withdraws the placements of slots that a service no longer needs, highest slots first. Instead of stopping, a healthy
+ * instance takes over a lower slot that has none.
+ */
+#include "core/control/catalog/service_status.h"
+#include "core/state/turn.h"
+
+struct context;
+
+void surplus_withdraw(struct context *c, struct turn *t, struct service *s);
+void surplus_withdraw_all(struct context *c, struct turn *t, struct service *s, const char *why);
+
+#endif

@@ -1,0 +1,114 @@
+#ifndef KITH_CONTROL_VACANCY_H
+#define KITH_CONTROL_VACANCY_H
+/*
+ * Whether a slot needs a decision. Healthy instances are never disturbed: a slot is filled again only when nothing
+ * serves it and nothing is going to. If several of its instances run after a partition, the one that stays is the first
+ * in an order that every host uses (slot_first() in service_status.h): healthy ones first, then by the start of the
+ * process. Rows never decide between running copies, since an isolated host writes rows too.
+ *
+ * Let W be the instance that the slot's placement names. Consider the slot's instances that run on live hosts and are
+ * not stopping:
+ *
+ *   some run        the placement names the first of them, or else the next epoch does. Another host's decision is
+ *                   left alone for a period that doubles each time this host has replaced a decision for the slot
+ *   none runs       if W's host is alive, it starts W. If it refused W, failed to run it, or gives it up: free
+ *                   immediately. If it reports nothing about W: free after VACANCY_UNHEARD. During a surge of
+ *                   starts its report may only be late, and placing W again would add to the load: free
+ *                   VACANCY_UNHEARD after the surge's end, and at the latest after VACANCY_UNHEARD_SURGE
+ *   W's host left   free immediately
+ *   W's host is silent (lost.h probes it):
+ *     W's port accepts     not free: W serves, and only its daemon is down. The placement then records that, unless
+ *                          the daemon has announced a restart
+ *     W's port refuses     free immediately. If W has no port or was not healthy yet, the refusal shows only that the
+ *                          daemon is down: free after VACANCY_BACK, or when the daemon misses its announced return
+ *     nothing responds     free immediately on the larger side of a partition (lost_is_half()), and after
+ *                          VACANCY_ALONE on a smaller side
+ *
+ * With `partition: quorum` the slot is free at the latest when its lease expires, since nothing runs under it then.
+ *
+ * A slot with persistent data is never free while the host with the data is absent (hold.h), and otherwise it is free
+ * only for that host.
+ *
+ * If a slot was briefly unwanted and its instance has not stopped yet, that instance gets the slot back (stopping.h).
+ *
+ * An instance that is given up counts as not running, is last in the order, and yields to any other healthy instance.
+ * The same applies to one that is being replaced in an update (rolling.h). Its replacement starts while it still runs,
+ * on the same host if it fits there.
+ */
+#include "core/control/catalog/lost.h"
+#include "core/control/catalog/service_status.h"
+#include "core/control/placement/avoid.h"
+#include "core/control/placement/rank.h"
+#include "core/control/placement/version_check.h"
+
+#define PLACE_HOLD            (1 * KITH_SEC)
+#define PLACE_HOLD_MAX        (5 * KITH_SEC) /* while members keep coming */
+#define PLACE_CONTEST         (1 * KITH_SEC) /* by the wall clock of the one that decided */
+#define CONTEST_MAX           6              /* it doubles so often: 64 s */
+#define CONTESTS_MAX          1024
+#define VACANCY_BACK          (60 * KITH_SEC)
+#define VACANCY_ALONE         (30 * KITH_SEC) /* partition: available */
+#define VACANCY_UNHEARD       (15 * KITH_SEC)
+#define VACANCY_UNHEARD_SURGE (5 * KITH_MIN)
+#define VACANCY_NEWS          (1 * KITH_SEC)  /* until it is known what a host says to it */
+#define VACANCY_HEARD         (250 * KITH_MS) /* until an instance's host knows what was decided */
+
+/* How often this peer replaced what others decided for a slot. */
+struct contest {
+    struct ulid service;
+    struct slot slot;
+    unsigned times;
+};
+
+/* What a peer remembers for its decisions. */
+struct place { /* a zeroed one is valid */
+    struct avoids avoids;
+    struct lost lost;
+    struct canaries trials;
+    struct tally tally; /* kept from turn to turn; in: */
+    struct arena tally_mem;
+    struct contest *contests;
+    size_t contests_n;
+    kith_time joined_us;       /* when somebody last became alive, as seen here; the start, too */
+    int64_t joined_ms;         /* the same by the wall clock */
+    kith_time joining_from_us; /* the first of a row of such moments */
+    kith_time at_us;           /* when services that were left alone are looked at again */
+    kith_time runs_us;         /* when jobs are; KITH_NEVER: there is none */
+    kith_time surge_until_us;  /* see control_surge() */
+    kith_time filled_us;       /* when the latest turn was, and: */
+    uint32_t filled;           /* slots that got a host in this turn */
+    uint32_t fruitless; /* of the service that is looked at, one after the other that found none */
+    bool spareless;     /* and it has no instance to spare */
+};
+
+/* How much longer a live host has to report on an instance that was placed `age_us` ago; 0: the time is over. */
+kith_time vacancy_unheard_wait(const struct place *p, kith_time age_us, kith_time now_us);
+
+enum vacancy_kind {
+    VACANCY_NONE, /* it is filled, or to be waited for */
+    VACANCY_RUNS, /* an instance runs that the placement is to name */
+    VACANCY_SILENT, /* the named one answers no more, and is waited for all the same: the placement is to say so */
+    VACANCY_ANSWERS, /* the named one answers without its daemon, which the placement is to say */
+    VACANCY_FREE,    /* it needs a host */
+};
+
+struct vacancy {
+    struct service *service;
+    struct slot slot;
+    const struct placement *former; /* NULL: none */
+    enum vacancy_kind kind;
+    const struct instance
+        *runs; /* VACANCY_RUNS; VACANCY_FREE: one that can have the slot at once, NULL: not known */
+    const char *why;          /* static text */
+    struct bytes former_name; /* of the host that is left; empty: none */
+};
+
+/* service, slot and former are given. */
+void vacancy_look(struct place *p, const struct catalog *c, struct turn *t, struct vacancy *v);
+/* This peer is about to replace what another decided for the slot, though the slot is filled. */
+void vacancy_contest(struct place *p, const struct vacancy *v);
+
+/* Somebody became alive, or this peer came to others: for PLACE_HOLD rows are still to come. */
+void vacancy_joined(struct place *p, const struct turn *t);
+
+#endif

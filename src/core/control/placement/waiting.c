@@ -1,0 +1,78 @@
+#include "core/control/placement/waiting.h"
+
+#include "core/control/common/context.h"
+
+#include <stdlib.h>
+
+static int by_turn(const void *a, const void *b)
+{
+    const struct wait_place *x = a, *y = b;
+    int64_t next_x = x->next_ms ? x->next_ms : INT64_MAX,
+            next_y = y->next_ms ? y->next_ms : INT64_MAX;
+
+    if (x->priority != y->priority)
+        return x->priority > y->priority ? -1 : 1;
+    if (next_x != next_y)
+        return next_x < next_y ? -1 : 1;
+    if (x->since_ms != y->since_ms)
+        return x->since_ms < y->since_ms ? -1 : 1;
+    return ulid_compare(&x->service, &y->service);
+}
+
+/* False: it does not wait. */
+static bool read_place(const struct catalog *c, const struct service *s, struct wait_place *ret)
+{
+    struct slot slot = slot_ordinal(0);
+    const struct placement *p = s->job ? catalog_placement(s, &slot) : NULL;
+
+    if (!p || !p->row.waits_ms || !ulid_is_zero(&p->row.node) || !service_active(c, s))
+        return false;
+    *ret = (struct wait_place){.service = s->id,
+                               .priority = service_spec(c, s)->priority,
+                               .next_ms = p->row.next_ms,
+                               .since_ms = p->row.waits_ms};
+    return true;
+}
+
+static struct wait_place *list_before(const struct catalog *c, const struct wait_place *own,
+                                      uint32_t *ret_n, struct arena *mem)
+{
+    struct wait_place *all, one;
+    struct service *s;
+    uint32_t n = 0;
+
+    SERVICES_FOREACH(s, c)
+    n += s->job;
+    all = arena_array(mem, n, sizeof(*all));
+    *ret_n = 0;
+    SERVICES_FOREACH(s, c)
+    {
+        if (read_place(c, s, &one) && !ulid_equal(&one.service, &own->service) &&
+            by_turn(&one, own) < 0)
+            all[(*ret_n)++] = one;
+    }
+    if (*ret_n)
+        qsort(all, *ret_n, sizeof(*all), by_turn);
+    return all;
+}
+
+void waiting_reserve(struct place *place, const struct context *c, const struct turn *t,
+                     const struct wait_place *own, struct tally *tally)
+{
+    uint32_t n, fitting;
+    const struct wait_place *all = list_before(&c->catalog, own, &n, tally->mem);
+
+    for (uint32_t k = 0; k < n; k++) {
+        struct vacancy v = {.service = catalog_get(&c->catalog, &all[k].service),
+                            .slot = slot_ordinal(0)};
+
+        tally_service(tally, &c->catalog, v.service);
+        const struct tally_host *h = choice_best(place, c, t, &v, tally, &fitting);
+
+        if (h) {
+            struct ulid node = h->node;
+
+            tally_add(tally, &node, service_spec(&c->catalog, v.service));
+        }
+    }
+}

@@ -1,0 +1,21 @@
+#ifndef KITH_CONTROL_WAITING_H
+#define KITH_CONTROL_WAITING_H
+/*
+ * The queue of jobs that are due but for which no host has capacity. The order is by `priority`, then by the earliest
+ * next scheduled time, then by the longest wait. The row of the empty slot records that a job waits, so every
+ * coordinator uses the same order: a run does not take capacity that the runs ahead of it would take now.
+ */
+#include "core/control/placement/choice.h"
+
+struct wait_place { /* where a run stands among them */
+    struct ulid service;
+    uint32_t priority;
+    int64_t next_ms; /* 0: it has no further time */
+    int64_t since_ms;
+};
+
+/* Gives away in `tally` what those before it would get. */
+void waiting_reserve(struct place *place, const struct context *c, const struct turn *t,
+                     const struct wait_place *own, struct tally *tally);
+
+#endif

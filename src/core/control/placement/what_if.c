@@ -1,0 +1,247 @@
+#include "core/control/placement/what_if.h"
+
+#include "core/control/common/context.h"
+#include "core/control/placement/colocation.h"
+#include "core/control/placement/data_risks.h"
+#include "core/control/placement/hold.h"
+#include "core/control/placement/place.h"
+#include "core/control/placement/preempt.h"
+#include "core/control/services/affinity.h"
+
+#include <stdlib.h>
+
+/* A service, and who would decide for it. */
+struct decision {
+    struct ulid coordinator;
+    struct service *service;
+    uint64_t rank; /* affinity_rank(); 0: it has no rule, and none is about it */
+};
+
+struct look {
+    struct place *place;
+    struct context *context;
+    const struct turn *turn;
+    const struct ulid *lost;
+    uint32_t lost_n;
+    struct tally tally;
+    uint32_t given; /* slots from which on the present coordinator has given hosts */
+    struct what_if *ret;
+};
+
+static bool is_lost(const struct look *l, const struct ulid *node)
+{
+    for (uint32_t k = 0; k < l->lost_n; k++) {
+        if (ulid_equal(&l->lost[k], node))
+            return true;
+    }
+    return false;
+}
+
+/* Only those that would be left are chosen from. */
+static void leave_out_lost(struct look *l)
+{
+    size_t kept = 0;
+
+    for (size_t k = 0; k < l->tally.count; k++) {
+        if (!is_lost(l, &l->tally.hosts[k].node))
+            l->tally.hosts[kept++] = l->tally.hosts[k];
+    }
+    l->tally.count = kept;
+}
+
+/* Whether its volumes, which are all that binds it, would fail over automatically. */
+static bool fails_over(const struct look *l, const struct service *s, struct ulid *ret_to)
+{
+    const struct catalog *c = &l->context->catalog;
+    const struct service_spec *spec = service_spec(c, s);
+    const struct volume *anchor = c->volumes.pooled ? volumes_anchor(c, spec) : NULL;
+
+    if (!anchor || (!volume_is_directory(anchor->name) &&
+                    (spec->data == DATA_KIND_STATE || spec->partition == PARTITION_OWNER)))
+        return false;
+    struct failover_outlook outlook =
+        data_risks_failover(c, l->turn, anchor, l->lost, l->lost_n, l->tally.mem);
+
+    *ret_to = outlook.standby;
+    return !outlook.obstacle;
+}
+
+static enum what_if_end move_to(struct look *l, const struct service *s, const struct ulid *node)
+{
+    const struct service_spec *spec = service_spec(&l->context->catalog, s);
+
+    tally_add(&l->tally, node, spec);
+    colocation_suppose(&l->tally, spec, node);
+    return WHAT_IF_MOVES;
+}
+
+static enum what_if_end end_of(struct look *l, struct service *s, const struct placement *p,
+                               struct ulid *ret_to)
+{
+    const struct catalog *c = &l->context->catalog;
+    struct vacancy v = {.service = s, .slot = p->slot, .former = p};
+    struct ulid holder;
+    uint32_t fitting, displaced;
+
+    if (p->slot.len == SLOT_NODE_LEN)
+        return WHAT_IF_ENDS;
+    if (!quorum_lives(l->ret->votes) && service_spec(c, s) &&
+        service_spec(c, s)->partition == PARTITION_QUORUM)
+        return WHAT_IF_VOTES;
+    if (hold_binds(c, &l->place->lost, l->turn, s, p, &holder, &l->place->at_us) &&
+        is_lost(l, &holder))
+        return fails_over(l, s, ret_to) ? move_to(l, s, ret_to) : WHAT_IF_WAITS;
+    if (service_spec(c, s) && service_spec(c, s)->partition == PARTITION_OWNER)
+        return WHAT_IF_WAITS;
+    const struct tally_host *h =
+        choice_best(l->place, l->context, l->turn, &v, &l->tally, &fitting);
+
+    if (!h) /* others would make room */
+        h = preempt_best(l->place, l->context, l->turn, &v, &l->tally, &displaced);
+    if (!h)
+        return WHAT_IF_NONE;
+    *ret_to = h->node;
+    return move_to(l, s, ret_to);
+}
+
+/* Between two runs a job has no host, but its data have. Zero: it is none, or has no data that count. */
+static struct ulid job_holder(const struct catalog *c, const struct service *s,
+                              const struct placement *p)
+{
+    bool keeps = s->job && service_active(c, s) && service_spec(c, s)->data == DATA_KIND_STATE;
+
+    return keeps ? hold_of(c, p).node : (struct ulid){0};
+}
+
+static uint32_t count_slots(const struct look *l)
+{
+    const struct catalog *c = &l->context->catalog;
+    struct service *s;
+    struct placement *p;
+    uint32_t count = 0;
+
+    SERVICES_FOREACH(s, c)
+    {
+        TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
+        count += s->job || is_lost(l, &p->row.node);
+    }
+    return count;
+}
+
+/* The next coordinator does not know yet what this one gave. */
+static void take_back(struct look *l)
+{
+    for (; l->given < l->ret->count; l->given++) {
+        const struct what_if_slot *slot = &l->ret->slots[l->given];
+
+        if (slot->end == WHAT_IF_MOVES)
+            tally_remove(&l->tally, &slot->to, service_spec(&l->context->catalog, slot->service));
+    }
+}
+
+static int by_coordinator(const void *a, const void *b)
+{
+    const struct decision *x = a, *y = b;
+    int order = x->rank ? 0 : ulid_compare(&x->coordinator, &y->coordinator);
+
+    if (x->rank != y->rank)
+        return x->rank < y->rank ? -1 : 1;
+    return order ? order : ulid_compare(&x->service->id, &y->service->id);
+}
+
+static uint64_t rank_of(const struct catalog *c, const struct service *s)
+{
+    if (!affinity_concerns(c, s))
+        return 0;
+    return affinity_rank(&(struct affinity_view){.catalog = c}, service_spec(c, s),
+                         service_wanted(c, s));
+}
+
+/* All that are to run, by who would decide for them; those that wait for each other last, in their turn. */
+static struct decision *list_decisions(const struct look *l, uint32_t *ret_n, struct arena *mem)
+{
+    const struct catalog *c = &l->context->catalog;
+    struct decision *all;
+    struct service *s;
+    uint32_t n = 0;
+
+    SERVICES_FOREACH(s, c)
+    n += service_active(c, s);
+    all = arena_array(mem, n, sizeof(*all));
+    *ret_n = 0;
+    SERVICES_FOREACH(s, c)
+    {
+        struct decision *d = &all[*ret_n];
+
+        if (service_active(c, s) &&
+            place_next_coordinator(c, &s->id, l->lost, l->lost_n, &d->coordinator)) {
+            d->service = s;
+            d->rank = rank_of(c, s);
+            ++*ret_n;
+        }
+    }
+    if (*ret_n)
+        qsort(all, *ret_n, sizeof(*all), by_coordinator);
+    return all;
+}
+
+static void look_at(struct look *l, struct service *s)
+{
+    const struct catalog *c = &l->context->catalog;
+    bool counted = false;
+    struct placement *p;
+
+    TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
+    {
+        const struct instance *i = catalog_placed(c, p);
+        struct ulid holder = job_holder(c, s, p);
+
+        if (is_lost(l, &holder)) {
+            l->ret->slots[l->ret->count++] = (struct what_if_slot){
+                .service = s, .slot = p->slot, .from = holder, .end = WHAT_IF_WAITS};
+            l->ret->ends[WHAT_IF_WAITS]++;
+            continue;
+        }
+        if (!is_lost(l, &p->row.node) || !service_wants_slot(c, s, &p->slot) ||
+            (i && instance_done(i)))
+            continue;
+        if (!counted) {
+            tally_service(&l->tally, c, s);
+            leave_out_lost(l);
+            counted = true;
+        }
+        struct what_if_slot *slot = &l->ret->slots[l->ret->count++];
+
+        *slot = (struct what_if_slot){.service = s, .slot = p->slot, .from = p->row.node};
+        slot->end = end_of(l, s, p, &slot->to);
+        l->ret->ends[slot->end]++;
+    }
+}
+
+void what_if_lost(struct place *place, struct context *c, const struct turn *t,
+                  const struct ulid *lost, uint32_t lost_n, struct what_if *ret, struct arena *mem)
+{
+    struct look l = {.place = place,
+                     .context = c,
+                     .turn = t,
+                     .lost = lost,
+                     .lost_n = lost_n,
+                     .tally.mem = mem,
+                     .ret = ret};
+    kith_time at_us =
+        place->at_us; /* nothing is decided here, so nothing is to be looked at again */
+    uint32_t n;
+
+    *ret = (struct what_if){.votes = quorum_of(&c->catalog)};
+    for (uint32_t k = 0; k < lost_n; k++)
+        ret->votes.alive -= voters_have(&c->catalog, &lost[k]) && node_lives(&c->catalog, &lost[k]);
+    ret->slots = arena_array(mem, count_slots(&l), sizeof(*ret->slots));
+    const struct decision *all = list_decisions(&l, &n, mem);
+
+    for (uint32_t k = 0; k < n; k++) {
+        if (k && !all[k - 1].rank && !ulid_equal(&all[k].coordinator, &all[k - 1].coordinator))
+            take_back(&l);
+        look_at(&l, all[k].service);
+    }
+    place->at_us = at_us;
+}

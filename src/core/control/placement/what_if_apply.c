@@ -1,0 +1,163 @@
+#include "core/control/placement/what_if_apply.h"
+
+#include "core/control/catalog/specs.h"
+#include "core/control/common/context.h"
+#include "core/control/placement/colocation.h"
+#include "core/control/placement/preempt.h"
+#include "core/control/placement/regroup.h"
+#include "core/control/placement/room.h"
+#include "core/control/services/affinity.h"
+
+#include <stdlib.h>
+
+struct trying {
+    struct place *place;
+    struct context *context;
+    const struct turn *turn;
+    const struct service_spec *spec;
+    struct service as; /* what the service would be: a copy, or new, that nobody else sees */
+    struct tally tally;
+    bool has_rules; /* some service has, or would have */
+    struct arena mem;
+    what_if_say *say;
+    void *arg;
+};
+
+static void tell(struct trying *w, const struct slot *slot, enum what_if_place place,
+                 const struct ulid *host, struct bytes why)
+{
+    if (host && w->has_rules)
+        colocation_suppose(&w->tally, w->spec, host);
+    w->say(w->arg, w->spec->name, slot, place, host, why);
+}
+
+/* It has a host, and goes on there, with what it will claim. */
+static bool stays(struct trying *w, const struct slot *slot)
+{
+    const struct placement *p = catalog_placement(&w->as, slot);
+
+    if (!p || ulid_is_zero(&p->row.node) || !node_lives(&w->context->catalog, &p->row.node))
+        return false;
+    const struct tally_host *h = tally_find(&w->tally, &p->row.node);
+    struct vacancy v = {.service = &w->as, .slot = *slot};
+    struct buf why = {0};
+    uint32_t fitting;
+
+    if (h && h->objection.other.len) {
+        if (regroup_moves(w->spec) &&
+            choice_best(w->place, w->context, w->turn, &v, &w->tally, &fitting))
+            return false;
+        const struct service_spec *other = affinity_find(
+            &(struct affinity_view){&w->context->catalog, w->tally.applied, w->tally.applied_n},
+            h->objection.other);
+
+        colocation_print(&why, &h->objection);
+        if (h->objection.kind == AFFINITY_KIND_NOT_WITH && other && regroup_moves(other))
+            buf_str(&why, "; that one moves if another host can run it");
+    }
+    tell(w, slot, WHAT_IF_STAYS, &p->row.node, buf_bytes(&why));
+    buf_deinit(&why);
+    return true;
+}
+
+static void look_at(struct trying *w, const struct slot *slot)
+{
+    struct vacancy v = {.service = &w->as, .slot = *slot};
+    uint32_t n;
+
+    if (stays(w, slot))
+        return;
+    const struct tally_host *h = choice_best(w->place, w->context, w->turn, &v, &w->tally, &n);
+    enum what_if_place place = WHAT_IF_STARTS;
+
+    if (!h) {
+        h = preempt_best(w->place, w->context, w->turn, &v, &w->tally, &n);
+        place = WHAT_IF_DISPLACES;
+    }
+    if (h) {
+        struct ulid node = h->node;
+
+        tally_add(&w->tally, &node, w->spec);
+        tell(w, slot, place, &node, (struct bytes){0});
+        return;
+    }
+    struct buf why = {0};
+
+    room_explain(&why, &w->context->catalog, &w->as, &w->tally);
+    tell(w, slot, WHAT_IF_NOWHERE, /* host= */ NULL, buf_bytes(&why));
+    buf_deinit(&why);
+}
+
+static void look_at_all(struct trying *w)
+{
+    uint32_t count = w->spec->job.kind != JOB_KIND_NONE ? 1 : w->spec->count;
+    struct slot slot;
+
+    for (size_t k = 0; w->spec->every_host && k < w->tally.count; k++) {
+        slot = slot_node(&w->tally.hosts[k].node);
+        look_at(w, &slot);
+    }
+    for (uint32_t k = 0; !w->spec->every_host && k < count; k++) {
+        slot = slot_ordinal(k);
+        look_at(w, &slot);
+    }
+}
+
+struct ranked {
+    uint64_t rank;
+    uint32_t index;
+};
+
+static int by_rank(const void *a, const void *b)
+{
+    const struct ranked *x = a, *y = b;
+
+    if (x->rank != y->rank)
+        return x->rank < y->rank ? -1 : 1;
+    return (x->index > y->index) - (x->index < y->index);
+}
+
+static const struct ranked *in_turn(struct trying *w, const struct service_spec *specs, uint32_t n)
+{
+    struct affinity_view view = {&w->context->catalog, specs, n};
+    struct ranked *all = arena_array(&w->mem, n, sizeof(*all));
+
+    for (uint32_t k = 0; k < n; k++)
+        all[k] =
+            (struct ranked){w->has_rules ? affinity_rank(&view, &specs[k], specs[k].count) : 0, k};
+    if (n)
+        qsort(all, n, sizeof(*all), by_rank);
+    return all;
+}
+
+void what_if_applied(struct place *place, struct context *c, const struct turn *t,
+                     const struct service_spec *specs, uint32_t n, what_if_say *say, void *arg)
+{
+    struct trying w = {.place = place, .context = c, .turn = t, .say = say, .arg = arg};
+    kith_time at_us = place->at_us; /* nothing is decided here */
+
+    w.has_rules = affinity_is_used(&c->catalog);
+    for (uint32_t k = 0; k < n; k++)
+        w.has_rules = w.has_rules || specs[k].affinity_n;
+    w.tally = (struct tally){.mem = &w.mem, .applied = specs, .applied_n = w.has_rules ? n : 0};
+    const struct ranked *order = in_turn(&w, specs, n);
+
+    for (uint32_t at = 0; at < n; at++) {
+        uint32_t k = order[at].index;
+        const struct service *is = catalog_find(&c->catalog, specs[k].name);
+
+        w.spec = &specs[k];
+        w.as = is ? *is : (struct service){.id = {{(uint8_t)(k >> 8), (uint8_t)k, 1}}};
+        w.as.known = true;
+        w.as.row.name = specs[k].name;
+        w.as.row.desired = DESIRED_RUNNING;
+        w.as.counted = false;
+        w.as.stated = (struct service_count){specs[k].count, specs[k].every_host};
+        w.as.contents[1] = specs_lend(c->catalog.specs, &specs[k]);
+        tally_service(&w.tally, &c->catalog, &w.as);
+        look_at_all(&w);
+        specs_lend(c->catalog.specs, NULL);
+    }
+    place->at_us = at_us;
+    arena_deinit(&w.mem);
+}

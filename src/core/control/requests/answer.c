@@ -1,0 +1,426 @@
+#include "core/control/requests/answer.h"
+
+#include "core/control/catalog/mentions.h"
+#include "core/control/catalog/realm_rows.h"
+#include "core/control/catalog/service_status.h"
+#include "core/control/catalog/versions.h"
+#include "core/control/common/reply.h"
+#include "core/control/endpoints/failover.h"
+#include "core/control/endpoints/maintenance.h"
+#include "core/control/endpoints/registration.h"
+#include "core/control/endpoints/remotes.h"
+#include "core/control/placement/place.h"
+#include "core/control/requests/explain.h"
+#include "core/control/requests/mesh_report.h"
+#include "core/control/services/references.h"
+#include "core/state/journal.h"
+#include "core/state/loads.h"
+#include "core/wire/frame.h"
+
+#include <string.h>
+
+#define EVENTS_LIMIT 1000u
+
+static void no_service(struct turn *t, const struct incoming *in, struct bytes name)
+{
+    turn_fail(t, in, FAIL_CODE_NOT_FOUND, "there is no service " BYTES_FMT, BYTES_ARG(name));
+}
+
+/* -- services -- */
+
+static void list_held(const struct context *c, const struct service *s, struct service_info *info,
+                      struct arena *mem)
+{
+    const struct service_spec *spec = service_spec(&c->catalog, s);
+    struct bytes *held = arena_array(mem, spec ? spec->needs_n : 0, sizeof(*held));
+
+    info->held = held;
+    for (uint32_t k = 0; spec && k < spec->needs_n; k++) {
+        const struct service *need = catalog_find(&c->catalog, spec->needs[k]);
+
+        if (need && graph_edge_state(c->catalog.graph, &s->id, &need->id) == GRAPH_HELD)
+            held[info->held_n++] = spec->needs[k];
+    }
+}
+
+static void list_aliases(const struct context *c, const struct service *s,
+                         struct service_info *info, struct arena *mem)
+{
+    struct ulid *aliases = arena_array(mem, SERVICE_INFO_ALIASES_MAX_ITEMS, sizeof(*aliases));
+
+    info->aliases = aliases;
+    for (const struct mention *m = mentions_first(&c->catalog, s->row.name); m;
+         m = mentions_next(m)) {
+        const struct service *other = m->service;
+
+        if (other != s && other->known && bytes_equal(other->row.name, s->row.name) &&
+            info->aliases_n < SERVICE_INFO_ALIASES_MAX_ITEMS)
+            aliases[info->aliases_n++] = other->id;
+    }
+}
+
+static uint32_t count_registered(const struct endpoint_set *ep, const struct context *c,
+                                 struct bytes name)
+{
+    struct registrations_walk registered = registrations_of(ep, c, name);
+    uint32_t count = 0;
+
+    while (registrations_next(&registered))
+        count++;
+    return count;
+}
+
+/* The cluster that runs it while this one stands by; empty: it is this one's. */
+static struct bytes runs_in(const struct turn *t, const struct service *s, struct arena *mem)
+{
+    struct realm of;
+
+    if (s->row.desired != DESIRED_STOPPED || !realm_rows_rest(t->state, s->row.name, &of, mem))
+        return (struct bytes){0};
+    return of.row.bridge;
+}
+
+static void fill_service(const struct endpoint_set *ep, const struct place *place,
+                         const struct context *c, const struct turn *t, const struct service *s,
+                         const struct get_services *asked, struct service_info *info,
+                         struct tally *tally)
+{
+    struct arena *mem = tally->mem;
+
+    *info = (struct service_info){
+        .id = s->id,
+        .name = s->row.name,
+        .count = s->counted ? s->count.count : 0,
+        .every_host = service_every_host(s),
+        .running = service_running(&c->catalog, s),
+        .healthy = service_healthy(&c->catalog, s),
+        .desired = s->row.desired,
+        .spec_id = s->row.spec,
+        .version = version_last_change(t->state, &s->id).command,
+        .spec = asked->service.len ? references_spec(&c->catalog, s, mem) : NULL,
+        .problem = explain_problem(place, c, s, tally),
+        .registered = count_registered(ep, c, s->row.name),
+        .runs_in = runs_in(t, s, mem),
+    };
+    const struct service_spec *spec = service_spec(&c->catalog, s);
+
+    if (!info->problem.len)
+        info->problem = explain_broken_rule(&c->catalog, s, tally);
+    if (spec) {
+        info->image = spec->container.image;
+        info->digest = spec->container.digest;
+    }
+    info->promises = spec && (spec->sla.available_ppm || spec->sla.latency_p95_ms);
+    if (spec && asked->functions) {
+        info->functions = spec->functions;
+        info->functions_n = spec->functions_n;
+    }
+    if (service_every_host(s))
+        info->count = service_wanted(&c->catalog, s);
+    if (place_coordinator(&c->catalog, &s->id, &info->coordinator))
+        info->coordinator_name = node_name(&c->catalog, &info->coordinator);
+    list_held(c, s, info, mem);
+    list_aliases(c, s, info, mem);
+}
+
+/* The names in order lead to the services in effect, aliases are shown with those. */
+void answer_services(struct endpoint_set *ep, struct place *place, const struct mesh_told *mesh,
+                     struct context *c, struct turn *t, const struct incoming *in)
+{
+    struct services answer = {0};
+    struct service_info *items, registered = {0};
+    struct get_services request;
+    const struct content *n;
+    struct arena mem = {0};
+    struct tally tally = {.mem = &mem};
+    struct buf out = {0};
+    struct wire_error err;
+    size_t count = 0;
+
+    if (get_services_decode(&request, in->payload, &mem, &err)) {
+        reply_bad(t, in, &err);
+        return;
+    }
+    NAMES_FOREACH(n, &c->catalog)
+    count++;
+    items = arena_array(&mem, count, sizeof(*items));
+    answer.services = items;
+    NAMES_FOREACH(n, &c->catalog)
+    {
+        const struct service *s = request.service.len ? catalog_find(&c->catalog, content_key(n))
+                                                      : catalog_named(&c->catalog, content_key(n));
+
+        if (!s || (request.service.len && !bytes_equal(content_key(n), request.service)))
+            continue;
+        fill_service(ep, place, c, t, s, &request, &items[answer.services_n], &tally);
+        answer.services_n++;
+    }
+    if (request.service.len && answer.services_n)
+        items[0].mesh = mesh_told_of(mesh, c, items[0].spec, &mem);
+    if (request.service.len && !answer.services_n &&
+        (registered.registered = count_registered(ep, c, request.service)) > 0) {
+        registered.name = request.service;
+        answer = (struct services){.services = &registered, .services_n = 1};
+    }
+    if (request.service.len && !answer.services_n) {
+        no_service(t, in, request.service);
+    } else {
+        services_encode(&out, &answer);
+        reply_send(t, in, WIRE_SERVICES, &out);
+    }
+    buf_deinit(&out);
+    arena_deinit(&mem);
+}
+
+/* -- instances -- */
+
+static void fill_instance(const struct context *c, const struct service *s,
+                          const struct instance *i, struct instance_info *info, struct arena *mem)
+{
+    const struct member *m = members_get(c->catalog.members, instance_node(i));
+    const struct instance_row *says = instance_says(i, mem);
+    struct buf slot = {0};
+
+    struct slot at = instance_slot(i);
+    slot_print(&slot, &at);
+    *info = (struct instance_info){
+        .id = *instance_id(i),
+        .service = s->known ? s->row.name : bytes_str("?"),
+        .node = *instance_node(i),
+        .node_name = node_name(&c->catalog, instance_node(i)),
+        .state = i->state,
+        .healthy = instance_healthy(&c->catalog, i),
+        .addr = says->addr,
+        .ports = says->ports,
+        .ports_n = says->ports_n,
+        .pid = says->pid,
+        .restarts = says->restarts,
+        .slot = arena_bytes(mem, buf_bytes(&slot)),
+        .started_ms = says->started_ms,
+        .epoch = says->epoch,
+        .fence = says->fence,
+        .reason = says->reason,
+        .waits = says->waits,
+        .waits_n = says->waits_n,
+        .node_state = m ? m->state : MEMBER_STATE_UNKNOWN,
+        .node_restarting = node_restarts(&c->catalog, instance_node(i)),
+    };
+    buf_deinit(&slot);
+}
+
+static bool shown(const struct context *c, const struct instance *i, bool all)
+{
+    if (all)
+        return true;
+    return (node_lives(&c->catalog, instance_node(i)) || instance_healthy(&c->catalog, i)) &&
+           i->state != INSTANCE_STATE_REFUSED &&
+           (i->state != INSTANCE_STATE_STOPPED || instance_placed(&c->catalog, i));
+}
+
+void answer_instances(struct context *c, struct turn *t, const struct incoming *in)
+{
+    struct instances answer = {0};
+    struct instance_info *items;
+    struct get_instances request;
+    struct arena mem = {0};
+    struct buf out = {0};
+    struct wire_error err;
+    struct service *s;
+    struct instance *i;
+
+    if (get_instances_decode(&request, in->payload, &mem, &err)) {
+        reply_bad(t, in, &err);
+        return;
+    }
+    const struct service *only = catalog_find(&c->catalog, request.service);
+
+    items = arena_array(&mem, c->catalog.instances.count, sizeof(*items));
+    answer.instances = items;
+    SERVICES_FOREACH(s, &c->catalog)
+    {
+        INSTANCES_FOREACH (i, service_instances(s)) {
+            if ((!only || s == only) && shown(c, i, request.all))
+                fill_instance(c, s, i, &items[answer.instances_n++], &mem);
+        }
+    }
+    if (request.service.len && !only) {
+        no_service(t, in, request.service);
+    } else {
+        instances_encode(&out, &answer);
+        reply_send(t, in, WIRE_INSTANCES, &out);
+    }
+    buf_deinit(&out);
+    arena_deinit(&mem);
+}
+
+/* -- endpoints -- */
+
+/* What its host reported of it last; zero when nothing is known. */
+static void add_load(const struct turn *t, const struct instance *i, struct endpoint_info *ret)
+{
+    struct load_value v;
+
+    if (!loads_endpoint(t->loads, instance_node(i), instance_id(i), t->now_us, &v))
+        return;
+    ret->latency_us = 100u * v.value;
+    ret->load_age_ms = (uint64_t)((t->now_us - v.taken_us) / KITH_MS);
+}
+
+static uint32_t count_ports(const struct endpoint_set *ep, const struct context *c,
+                            const struct service *s, struct bytes name)
+{
+    struct registrations_walk registered = registrations_of(ep, c, name);
+    const struct registration *r;
+    struct instance *i;
+    uint32_t count = 0;
+
+    while ((r = registrations_next(&registered)) != NULL)
+        count += r->ports_n ? r->ports_n : 1u;
+    INSTANCES_FOREACH (i, service_instances(s))
+        count += instance_healthy(&c->catalog, i) ? i->ports_n : 0;
+    return count;
+}
+
+static void add_instance(const struct endpoint_set *ep, const struct context *c,
+                         const struct turn *t, const struct service *s, const struct instance *i,
+                         struct endpoints *ret, struct arena *mem)
+{
+    struct endpoint_info *items = (struct endpoint_info *)(uintptr_t)ret->endpoints;
+    const struct service_spec *spec = service_spec(&c->catalog, s);
+    const struct instance_row *says = instance_says(i, mem);
+
+    if (!instance_healthy(&c->catalog, i) || maintenance_of(ep, instance_node(i), instance_id(i)) ||
+        registrations_host_health(ep, instance_node(i)) == ENDPOINT_HEALTH_CRITICAL)
+        return;
+    for (uint32_t k = 0; k < says->ports_n; k++) {
+        items[ret->endpoints_n] = (struct endpoint_info){
+            .instance = *instance_id(i),
+            .node = *instance_node(i),
+            .addr = says->addr,
+            .port_name = says->ports[k].name,
+            .port = says->ports[k].port,
+            .tags = spec ? spec->tags : NULL,
+            .tags_n = spec ? spec->tags_n : 0,
+        };
+        add_load(t, i, &items[ret->endpoints_n++]);
+    }
+}
+
+static void add_registration(const struct endpoint_set *ep, const struct registration *r,
+                             struct endpoints *ret, struct arena *mem)
+{
+    const struct registration_row *says = registration_says(r, mem);
+    struct endpoint_info *items = (struct endpoint_info *)(uintptr_t)ret->endpoints;
+    struct endpoint_info one = {
+        .instance = *registration_id(r),
+        .node = *registration_node(r),
+        .addr = says->addr,
+        .tags = says->tags,
+        .tags_n = says->tags_n,
+        .registration = says->name,
+    };
+
+    if (says->health == ENDPOINT_HEALTH_CRITICAL || maintenance_of(ep, &one.node, &one.instance) ||
+        (registrations_host_health(ep, &one.node) == ENDPOINT_HEALTH_CRITICAL &&
+         !registration_is_foreign(says)))
+        return;
+    for (uint32_t k = 0; k < says->ports_n; k++) {
+        items[ret->endpoints_n] = one;
+        items[ret->endpoints_n].port_name = says->ports[k].name;
+        items[ret->endpoints_n++].port = says->ports[k].port;
+    }
+    if (says->ports_n == 0)
+        items[ret->endpoints_n++] = one;
+}
+
+/* What Kith started and is healthy, then what was registered. */
+static void list_endpoints(const struct endpoint_set *ep, const struct context *c,
+                           const struct turn *t, struct bytes name, struct endpoints *ret,
+                           struct arena *mem)
+{
+    const struct service *s = catalog_find(&c->catalog, name);
+    struct registrations_walk registered = registrations_of(ep, c, name);
+    const struct registration *r;
+    struct instance *i;
+
+    ret->endpoints = arena_array(mem, count_ports(ep, c, s, name), sizeof(*ret->endpoints));
+    INSTANCES_FOREACH (i, service_instances(s))
+        add_instance(ep, c, t, s, i, ret, mem);
+    while ((r = registrations_next(&registered)) != NULL)
+        add_registration(ep, r, ret, mem);
+}
+
+/* Another cluster helps out while the service's own hosts are busy. */
+static void add_beside(const struct endpoint_set *ep, const struct context *c, const struct turn *t,
+                       struct bytes name, struct endpoints *ret, struct arena *mem)
+{
+    struct bytes beside = failover_beside(ep, c, t, name, mem);
+    struct endpoints others = {0};
+
+    if (!beside.len || !remotes_list(t, beside, &others, mem) || !others.endpoints_n)
+        return;
+    struct endpoint_info *all =
+        arena_array(mem, ret->endpoints_n + others.endpoints_n, sizeof(*all));
+
+    if (ret->endpoints_n)
+        memcpy(all, ret->endpoints, ret->endpoints_n * sizeof(*all));
+    memcpy(all + ret->endpoints_n, others.endpoints, others.endpoints_n * sizeof(*all));
+    ret->endpoints = all;
+    ret->endpoints_n += others.endpoints_n;
+}
+
+void answer_endpoints(struct endpoint_set *ep, struct context *c, struct turn *t,
+                      const struct incoming *in)
+{
+    struct endpoints answer = {0};
+    struct get_endpoints request;
+    struct arena mem = {0};
+    struct buf out = {0};
+    struct wire_error err;
+
+    if (get_endpoints_decode(&request, in->payload, &mem, &err)) {
+        reply_bad(t, in, &err);
+    } else if (remotes_list(t, request.service, &answer, &mem)) {
+        endpoints_encode(&out, &answer);
+        reply_send(t, in, WIRE_ENDPOINTS, &out);
+    } else if (!catalog_find(&c->catalog, request.service) &&
+               !registrations_any(ep, c, request.service)) {
+        no_service(t, in, request.service);
+    } else {
+        struct bytes instead = failover_instead(ep, c, t, request.service, &mem);
+
+        if (!instead.len || !remotes_list(t, instead, &answer, &mem)) {
+            list_endpoints(ep, c, t, request.service, &answer, &mem);
+            add_beside(ep, c, t, request.service, &answer, &mem);
+        }
+        endpoints_encode(&out, &answer);
+        reply_send(t, in, WIRE_ENDPOINTS, &out);
+    }
+    buf_deinit(&out);
+    arena_deinit(&mem);
+}
+
+/* -- events -- */
+
+void answer_events(struct turn *t, const struct incoming *in)
+{
+    struct get_events request;
+    struct events answer = {0};
+    struct arena mem = {0};
+    struct buf out = {0};
+    struct wire_error err;
+
+    if (get_events_decode(&request, in->payload, &mem, &err)) {
+        reply_bad(t, in, &err);
+    } else {
+        uint32_t limit =
+            request.limit && request.limit < EVENTS_EVENTS_MAX_ITEMS ? request.limit : EVENTS_LIMIT;
+
+        (request.newest ? journal_read_newest : journal_read)(t->journal, request.after, limit,
+                                                              &answer, &mem);
+        events_encode(&out, &answer);
+        reply_send(t, in, WIRE_EVENTS, &out);
+    }
+    buf_deinit(&out);
+    arena_deinit(&mem);
+}

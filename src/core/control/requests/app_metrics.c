@@ -1,0 +1,187 @@
+#include "core/control/requests/app_metrics.h"
+
+#include "core/control/common/context.h"
+#include "core/wire/gen/history.h"
+#include "lib/base/mem.h"
+
+#include <string.h>
+
+static const struct {
+    const char *name;
+    enum figure_unit unit;
+} figures[APP_METRICS_EACH] = {
+    {"requests", FIGURE_UNIT_PER_SECOND}, {"errors", FIGURE_UNIT_PERCENT},
+    {"latency_p50", FIGURE_UNIT_MS},      {"latency_p95", FIGURE_UNIT_MS},
+    {"latency_p99", FIGURE_UNIT_MS},
+};
+
+#define P95 3 /* of these */
+
+static void drop(struct app_metrics *a, uint32_t i)
+{
+    mem_free((void *)(uintptr_t)a->items[i].of.data);
+    a->items[i] = a->items[--a->count];
+}
+
+void app_metrics_deinit(struct app_metrics *a)
+{
+    while (a->count)
+        drop(a, 0);
+}
+
+/* ---- whose they are ---- */
+
+/* The slot of this host's instance that is meant; false: there are several, or none of this id. */
+static bool find_slot(const struct locals *locals, const struct catalog *c,
+                      const struct give_figures *g, struct buf *ret)
+{
+    const struct service *s = catalog_find(c, g->service);
+    const struct local *found = NULL;
+    struct ulid id;
+    bool by_id = ulid_parse(&id, g->instance) == 0;
+    struct local *i;
+
+    TREE_FOREACH_FROM(i, local_tree, locals_first(locals))
+    {
+        if (i->phase == PHASE_IDLE || !s || !ulid_equal(&i->service, &s->id) ||
+            (by_id && !ulid_equal(&i->id, &id)))
+            continue;
+        if (found)
+            return false;
+        found = i;
+    }
+    if (found)
+        slot_print(ret, &found->slot);
+    else if (!by_id) /* one that Kith did not start */
+        buf_str(ret, "app");
+    return found || !by_id;
+}
+
+static struct app_metric *take(struct app_metrics *a, struct bytes of, kith_time now_us)
+{
+    uint32_t i = 0;
+
+    while (i < a->count && !bytes_equal(a->items[i].of, of))
+        i++;
+    if (i == APP_METRICS_MAX)
+        return NULL;
+    if (i == a->count)
+        a->items[a->count++] = (struct app_metric){
+            .of = bytes_of(mem_copy(of.data, of.len), of.len), .at_us = now_us - APP_METRICS_FIRST};
+    return &a->items[i];
+}
+
+/* ---- what they say ---- */
+
+static void note(struct app_metric *f, const struct give_figures *g, kith_time now_us)
+{
+    uint64_t apart_us = now_us > f->at_us ? (uint64_t)(now_us - f->at_us) : 1;
+    uint64_t none = METRIC_UNKNOWN;
+
+    f->apart_us = (kith_time)apart_us;
+    f->at_us = now_us;
+    f->values[0] = g->requests * 1000 * 1000000 / apart_us;
+    f->values[1] = g->requests
+                       ? (g->errors < g->requests ? g->errors : g->requests) * 100000 / g->requests
+                       : 0;
+    f->values[2] = g->p50_us ? g->p50_us : none;
+    f->values[3] = g->p95_us ? g->p95_us : none;
+    f->values[4] = g->p99_us ? g->p99_us : none;
+}
+
+/* A part of a series' name. */
+static bool is_part(struct bytes text)
+{
+    for (size_t i = 0; i < text.len; i++) {
+        if (text.data[i] <= ' ' || text.data[i] == '/' || text.data[i] == '*' ||
+            text.data[i] == 127)
+            return false;
+    }
+    return true;
+}
+
+static const char *accept(struct app_metrics *a, const struct context *c,
+                          const struct locals *locals, const struct turn *t,
+                          const struct give_figures *g, struct arena *mem)
+{
+    struct buf slot = {0};
+    struct app_metric *f = NULL;
+    struct ulid id;
+
+    if (!is_part(g->service) || !is_part(g->instance))
+        return "names must not contain spaces, / or *";
+    if (g->instance.len && ulid_parse(&id, g->instance))
+        buf_append(&slot, g->instance.data, g->instance.len);
+    else if (!find_slot(locals, &c->catalog, g, &slot))
+        return "specify the instance: its id (${instance} in its environment) or its slot";
+    const char *of =
+        arena_printf(mem, "instance/" BYTES_FMT "/%s", BYTES_ARG(g->service), buf_cstr(&slot));
+
+    buf_deinit(&slot);
+    f = take(a, bytes_str(of), t->now_us);
+    if (!f)
+        return "too many applications on this host report metrics";
+    note(f, g, t->now_us);
+    return NULL;
+}
+
+void app_metrics_receive(struct app_metrics *a, const struct context *c,
+                         const struct locals *locals, struct turn *t, const struct incoming *in)
+{
+    struct arena mem = {0};
+    struct give_figures g;
+    struct wire_error err;
+    struct buf out = {0};
+
+    if (give_figures_decode(&g, in->payload, &mem, &err)) {
+        turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
+    } else {
+        const char *why = accept(a, c, locals, t, &g, &mem);
+
+        if (why) {
+            turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s", why);
+        } else {
+            done_encode(&out, &(struct done){.text = bytes_str("taken")});
+            turn_reply(t, in, WIRE_DONE, buf_bytes(&out), /* wait= */ 0);
+        }
+    }
+    buf_deinit(&out);
+    arena_deinit(&mem);
+}
+
+static bool is_late(const struct app_metric *f, kith_time now_us)
+{
+    return now_us - f->at_us > f->apart_us + APP_METRICS_LATE;
+}
+
+uint64_t app_metrics_p95(const struct app_metrics *a, struct bytes of, kith_time now_us)
+{
+    for (uint32_t i = 0; i < a->count; i++) {
+        if (bytes_equal(a->items[i].of, of))
+            return is_late(&a->items[i], now_us) ? METRIC_UNKNOWN : a->items[i].values[P95];
+    }
+    return METRIC_UNKNOWN;
+}
+
+uint32_t app_metrics_tell(struct app_metrics *a, kith_time now_us, struct metric_value *ret,
+                          struct arena *mem)
+{
+    uint32_t n = 0;
+
+    for (uint32_t i = a->count; i-- > 0;) {
+        const struct app_metric *f = &a->items[i];
+        bool late = is_late(f, now_us);
+
+        if (now_us - f->at_us > f->apart_us + APP_METRICS_GONE) {
+            drop(a, i);
+            continue;
+        }
+        for (unsigned k = 0; k < APP_METRICS_EACH; k++)
+            ret[n++] =
+                (struct metric_value){.series = bytes_str(arena_printf(
+                                          mem, BYTES_FMT "/%s", BYTES_ARG(f->of), figures[k].name)),
+                                      .value = late ? METRIC_UNKNOWN : f->values[k],
+                                      .unit = figures[k].unit};
+    }
+    return n;
+}

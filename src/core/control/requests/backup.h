@@ -1,0 +1,27 @@
+#ifndef KITH_CONTROL_BACKUP_H
+#define KITH_CONTROL_BACKUP_H
+/*
+ * `backup`: writes the currently stored registry to one file, while writes continue. The daemon creates the file
+ * (daemon/writer.h), and requests wait here for it. They are accepted only on the daemon's own socket, since the path
+ * is on this host. At most BACKUPS_MAX requests wait.
+ */
+#include "core/state/turn.h"
+
+#define BACKUPS_MAX 4u
+
+struct backup_wait {
+    uint64_t number, route, correlation;
+    struct bytes path; /* on the heap */
+};
+
+struct backups { /* a zeroed one is valid and empty */
+    struct backup_wait waits[BACKUPS_MAX];
+    uint32_t count;
+    uint64_t last;
+};
+
+void backups_deinit(struct backups *b);
+void backup_receive(struct backups *backups, struct turn *t, const struct incoming *in);
+void backup_done(struct backups *backups, struct turn *t, const struct event_backed_up *e);
+
+#endif

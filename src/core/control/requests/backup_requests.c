@@ -1,0 +1,348 @@
+#include "core/control/requests/backup_requests.h"
+
+#include "core/control/catalog/restore_drill.h"
+#include "core/control/catalog/service_status.h"
+#include "core/control/common/reply.h"
+#include "core/control/placement/backup_scope.h"
+#include "core/control/secrets/sealing.h"
+#include "core/control/storage/backup_list.h"
+#include "core/control/storage/backup_orders.h"
+#include "core/wire/frame.h"
+#include "core/wire/text.h"
+#include "lib/base/name_syntax.h"
+
+/* In the number of a task, beside that of its read. */
+#define LISTS_SNAPSHOTS (UINT64_C(1) << 62)
+#define READS_SECRETS   (UINT64_C(1) << 61)
+
+#define READERS_MAX 4u /* restic needs about 100 MiB to derive its key */
+
+struct asking {
+    struct reads *reads;
+    struct context *c;
+    struct turn *t;
+    const struct incoming *in;
+    struct read_wait wait;
+    struct arena mem;
+};
+
+#define REFUSE(a, code, ...) (reads_fail((a)->t, &(a)->wait, FAIL_CODE_##code, __VA_ARGS__), false)
+
+static bool find_service(struct asking *a, struct bytes name, const struct service **ret)
+{
+    *ret = catalog_find(&a->c->catalog, name);
+    return (*ret && service_kept(&a->c->catalog, *ret)) ||
+           REFUSE(a, NOT_FOUND, "there is no service " BYTES_FMT, BYTES_ARG(name));
+}
+
+static bool has_no_backups(struct asking *a, const struct service *s)
+{
+    return REFUSE(a, REJECTED, BYTES_FMT " has no backups: add `backup: {to: URL}` to it",
+                  BYTES_ARG(s->row.name));
+}
+
+/* A service that is gone has its repository next to that of `s`, or of the service that `s` is a drill of. */
+static bool find_source(struct asking *a, const struct service *s, struct bytes from,
+                        struct backup_source *ret)
+{
+    const struct service *owner = from.len ? catalog_named(&a->c->catalog, from) : s;
+    struct bytes origin = restore_drill_origin(service_spec(&a->c->catalog, s));
+    const struct service *drilled =
+        origin.len && from.len ? catalog_named(&a->c->catalog, origin) : NULL;
+    const struct service *keys = owner && owner->backed_up ? owner : drilled ? drilled : s;
+
+    if (from.len && !label_ok(from))
+        return REFUSE(a, REJECTED, "\"" BYTES_FMT "\" is not the name of a service",
+                      BYTES_ARG(from));
+    if (!keys->backed_up)
+        return has_no_backups(a, owner ? owner : s);
+    *ret = backup_source_of(service_spec(&a->c->catalog, keys)->backup,
+                            from.len ? from : s->row.name, &a->mem);
+    return true;
+}
+
+/* ---- backups and restores ---- */
+
+static bool may_ask(struct asking *a, const struct service *s, const struct backup_scope *scope,
+                    const struct ulid *id)
+{
+    struct backup_status_row status = backup_status_of(a->t->state, &s->id, &scope->slot, &a->mem);
+    struct backup_request_row other;
+
+    if (ulid_equal(&status.request, id))
+        return true;
+    if (!node_lives(&a->c->catalog, &scope->node))
+        return REFUSE(a, REJECTED,
+                      "the data of " BYTES_FMT "/" BYTES_FMT " is on " BYTES_FMT
+                      ", which is down. To restore it on another host, first run `kith %s --empty`",
+                      BYTES_ARG(s->row.name), BYTES_ARG(scope->slot_name),
+                      BYTES_ARG(node_called(&a->c->catalog, &scope->node)),
+                      scope->parts[0].directory.len ? "move SERVICE/SLOT" : "volume move VOLUME");
+    if (scope->moving)
+        return REFUSE(a, REJECTED, "the data of " BYTES_FMT " is moving: wait until that is done",
+                      BYTES_ARG(s->row.name));
+    if (status.activity >= BACKUP_ACTIVITY_FETCHING ||
+        (backup_request_of(&other, a->t, &s->id, &scope->slot, &status, &a->mem) &&
+         !ulid_equal(&other.id, id)))
+        return REFUSE(a, REJECTED,
+                      "another request for " BYTES_FMT " is under way: `kith backups " BYTES_FMT
+                      "` shows it",
+                      BYTES_ARG(s->row.name), BYTES_ARG(s->row.name));
+    return true;
+}
+
+static bool put_request(struct asking *a, const struct service *s, const struct slot *slot,
+                        const struct backup_request_row *request)
+{
+    struct backup_key key = backup_key(BACKUP_REQUEST, &s->id, slot);
+    struct buf value = {0};
+
+    backup_request_row_encode(&value, request);
+    int r = state_put(a->t->state, TABLE_ID_BACKUP, bytes_of(key.b, key.len), buf_bytes(&value),
+                      /* major= */ 0, request->until_ms);
+
+    buf_deinit(&value);
+    return r == 0 || REFUSE(a, NOT_READY, "this host cannot write now: check its clock");
+}
+
+/* A client asks again after NOT_READY, which covers the moment in which a service starts on a new host. */
+static bool has_no_data(struct asking *a, const struct service *s, struct bytes slot,
+                        uint32_t slots_n)
+{
+    const struct service_spec *spec = service_spec(&a->c->catalog, s);
+    struct bytes names[BACKUP_PARTS_MAX];
+
+    if (slots_n)
+        return REFUSE(a, REJECTED,
+                      BYTES_FMT " has no slot " BYTES_FMT " with data: `kith backups " BYTES_FMT
+                                "` lists them",
+                      BYTES_ARG(s->row.name), BYTES_ARG(slot), BYTES_ARG(s->row.name));
+    if (!backup_has_directory(spec) && !backup_volume_names(spec, names))
+        return REFUSE(a, REJECTED, BYTES_FMT " has no data directory and no writable volume",
+                      BYTES_ARG(s->row.name));
+    return REFUSE(a, NOT_READY,
+                  BYTES_FMT " has not started on any host yet, so its data has no location",
+                  BYTES_ARG(s->row.name));
+}
+
+/* All slots get the request, or none. */
+static bool ask_hosts(struct asking *a, const struct service *s, struct bytes slot,
+                      struct backup_request_row request)
+{
+    const struct backup_scope *all;
+    uint32_t n = backup_scopes(&all, &a->c->catalog, s, &a->mem), first = 0;
+
+    if (ulid_is_zero(&request.id))
+        request.id = turn_ulid(a->t);
+    request.node = a->c->self;
+    request.until_ms = a->t->wall_us / KITH_MS + BACKUP_ACCEPT_MS;
+    while (slot.len && first < n && !bytes_equal(all[first].slot_name, slot))
+        first++;
+    if (first == n)
+        return has_no_data(a, s, slot, n);
+    if (slot.len)
+        n = first + 1;
+    if (request.snapshot.len && n - first > 1)
+        return REFUSE(a, REJECTED, "a snapshot has the data of one slot: write " BYTES_FMT "/SLOT",
+                      BYTES_ARG(s->row.name));
+    for (uint32_t k = first; k < n; k++) {
+        if (!may_ask(a, s, &all[k], &request.id))
+            return false;
+    }
+    for (uint32_t k = first; k < n; k++) {
+        if (!put_request(a, s, &all[k].slot, &request))
+            return false;
+    }
+    struct waiter client = waiter_of(a->in);
+
+    waiter_done(&client, a->t,
+                bytes_str(arena_printf(&a->mem, "the %s of " BYTES_FMT " is request %s",
+                                       request.restore ? "restore" : "backup",
+                                       BYTES_ARG(s->row.name), ulid_text(&request.id).s)));
+    return true;
+}
+
+static bool start(struct asking *a, const struct start_backup *r)
+{
+    const struct service *s;
+
+    return find_service(a, r->service, &s) && (s->backed_up || has_no_backups(a, s)) &&
+           ask_hosts(a, s, r->slot, (struct backup_request_row){.id = r->id, .force = r->force});
+}
+
+/* A copy for another stack must not replace what the original uses. */
+static bool shares_no_volume(struct asking *a, const struct service *s, struct bytes from)
+{
+    const struct service *owner = from.len ? catalog_named(&a->c->catalog, from) : NULL;
+    struct bytes names[BACKUP_PARTS_MAX];
+    uint32_t n = backup_volume_names(service_spec(&a->c->catalog, s), names);
+
+    for (uint32_t k = 0; owner && owner != s && service_kept(&a->c->catalog, owner) && k < n; k++) {
+        if (spec_mounts_volume(service_spec(&a->c->catalog, owner), names[k]))
+            return REFUSE(a, REJECTED,
+                          "the restore would replace the volume " BYTES_FMT ", which " BYTES_FMT
+                          " uses too: give " BYTES_FMT " a volume of its own",
+                          BYTES_ARG(names[k]), BYTES_ARG(from), BYTES_ARG(s->row.name));
+    }
+    return true;
+}
+
+static bool restore(struct asking *a, const struct restore_backup *r)
+{
+    struct backup_request_row request = {
+        .id = r->id, .restore = true, .snapshot = r->snapshot, .at_ms = r->at_ms};
+    const struct service *s;
+
+    if (r->snapshot.len && r->at_ms)
+        return REFUSE(a, REJECTED, "give a snapshot or a time, not both");
+    return find_service(a, r->service, &s) && find_source(a, s, r->from, &request.source) &&
+           shares_no_volume(a, s, r->from) && ask_hosts(a, s, r->slot, request);
+}
+
+/* ---- reading a repository ---- */
+
+static bool read_repository(struct asking *a, enum backup_task task,
+                            const struct backup_source *source)
+{
+    struct backup_order order = {.task = task};
+    uint32_t readers = 0;
+
+    for (uint32_t k = 0; k < a->reads->count; k++)
+        readers += a->reads->waits[k].patience_us == BACKUP_READ_TIME &&
+                   ulid_is_zero(&a->reads->waits[k].node);
+    if (readers >= READERS_MAX)
+        return REFUSE(a, BUSY, "this host is reading too many repositories: try again");
+    const char *wrong = backup_order_open(&order, a->c, a->t, source, &a->mem);
+
+    if (!wrong && reads_add(a->reads, a->c, a->t, &a->wait))
+        backup_order_send(a->t, &order,
+                          a->wait.number |
+                              (task == BACKUP_TASK_LIST ? LISTS_SNAPSHOTS : READS_SECRETS));
+    backup_order_wipe(&order);
+    return !wrong || REFUSE(a, REJECTED, "cannot open the repository: %s", wrong);
+}
+
+/* A directory may exist only on the host that writes to it. */
+static bool list_snapshots(struct asking *a, const struct get_snapshots *r)
+{
+    const struct backup_scope *scopes;
+    struct backup_source source;
+    const struct service *s;
+
+    if (!find_service(a, r->service, &s) || !find_source(a, s, r->from, &source))
+        return false;
+    if (a->wait.forwarded || !backup_scopes(&scopes, &a->c->catalog, s, &a->mem) ||
+        ulid_equal(&scopes->node, &a->c->self) || !node_lives(&a->c->catalog, &scopes->node))
+        return read_repository(a, BACKUP_TASK_LIST, &source);
+    a->wait.node = scopes->node;
+    reads_hand_on(a->reads, a->c, a->t, a->in, &a->wait, WIRE_GET_SNAPSHOTS);
+    return true;
+}
+
+static bool read_secrets(struct asking *a, const struct restore_secrets *r)
+{
+    struct backup_source source = {
+        r->repository, r->password.len ? r->password : bytes_str(BACKUP_PASSWORD_SECRET),
+        r->credentials};
+    struct backup_target target;
+    const char *wrong = backup_target_parse(&target, r->repository);
+
+    if (wrong)
+        return REFUSE(a, REJECTED, "the repository %s", wrong);
+    return read_repository(a, BACKUP_TASK_SECRETS, &source);
+}
+
+void backup_request_receive(struct reads *r, struct context *c, struct turn *t,
+                            const struct incoming *in, uint32_t kind)
+{
+    struct asking a = {r, c, t, in, reads_begin(r, in, in->envelope->kind == WIRE_FORWARD), {0}};
+    const struct wire_struct *type = frame_kind((enum wire_kind)kind)->type;
+    void *request = arena_alloc(&a.mem, type->size);
+    struct wire_error err;
+
+    a.wait.patience_us = BACKUP_READ_TIME;
+    if (kind == WIRE_GET_BACKUPS)
+        backup_list_answer(c, t, in);
+    else if (wire_decode(request, type, in->payload, &a.mem, &err) != 0)
+        reads_fail(t, &a.wait, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
+    else if (members_feature(c->catalog.members) < FEATURE_BACKUPS)
+        reads_fail(t, &a.wait, FAIL_CODE_REJECTED,
+                   "some hosts run a version without backups: upgrade them first");
+    else if (kind == WIRE_START_BACKUP)
+        (void)start(&a, request);
+    else if (kind == WIRE_RESTORE_BACKUP)
+        (void)restore(&a, request);
+    else if (kind == WIRE_GET_SNAPSHOTS)
+        (void)list_snapshots(&a, request);
+    else
+        (void)read_secrets(&a, request);
+    arena_deinit(&a.mem);
+}
+
+/* ---- answers ---- */
+
+static bool set_secret(const struct context *c, struct turn *t, const struct backup_secret *secret,
+                       struct arena *mem)
+{
+    struct ulid nonce = turn_ulid(t);
+    struct key32 key;
+
+    keys_mac(&key, bytes_of(c->own_key.secret.b, sizeof(c->own_key.secret.b)),
+             "kith restored secret", ulid_bytes(&nonce));
+    struct secret_row row = {.value = sealed_value(secret->name, secret->value, &key, mem),
+                             .set_ms = t->wall_us / KITH_MS,
+                             .set_by = bytes_str("backup")};
+    int r = sealing_put(c, t, secret->name, row, &key);
+
+    keys_wipe(&key, sizeof(key));
+    return r == 0;
+}
+
+static void set_secrets(const struct context *c, struct turn *t, const struct read_wait *w,
+                        struct bytes encoded)
+{
+    struct buf set = {0}, kept = {0};
+    struct backup_result result;
+    struct arena mem = {0};
+    struct wire_error err;
+    bool ok = backup_result_decode(&result, encoded, &mem, &err) == 0;
+
+    for (uint32_t k = 0; ok && k < result.secrets_n; k++) {
+        const struct backup_secret *secret = &result.secrets[k];
+        bool exists = state_get(t->state, TABLE_ID_SECRET, secret->name) != NULL;
+        struct buf *names = exists ? &kept : &set;
+
+        ok = label_ok(secret->name) && (exists || set_secret(c, t, secret, &mem));
+        buf_printf(names, "%s" BYTES_FMT, names->len ? ", " : "", BYTES_ARG(secret->name));
+    }
+    const char *text =
+        arena_printf(&mem, "restored: %s%s%s", set.len ? buf_cstr(&set) : "none",
+                     kept.len ? "; already set, and unchanged: " : "", buf_cstr(&kept));
+
+    if (ok)
+        waiter_done(&(struct waiter){w->route, w->correlation}, t,
+                    wire_text_make(&mem, bytes_str(text), DONE_TEXT_MAX));
+    else
+        reads_fail(t, w, FAIL_CODE_REJECTED,
+                   "not all secrets could be stored: see `kith secret list`");
+    buf_deinit(&set);
+    buf_deinit(&kept);
+    arena_deinit(&mem);
+}
+
+bool backup_request_answered(struct reads *r, struct context *c, struct turn *t,
+                             const struct event_data_moved *e)
+{
+    const uint64_t marks = LISTS_SNAPSHOTS | READS_SECRETS;
+    struct read_wait w;
+
+    if (!(e->number & marks) || !reads_take(r, e->number & ~marks, &w))
+        return false;
+    if (e->why.len)
+        reads_fail(t, &w, FAIL_CODE_REJECTED, BYTES_FMT, BYTES_ARG(e->why));
+    else if (e->number & LISTS_SNAPSHOTS)
+        reads_reply(t, &w, WIRE_SNAPSHOT_LIST, e->result);
+    else
+        set_secrets(c, t, &w, e->result);
+    return true;
+}

@@ -1,0 +1,19 @@
+#ifndef KITH_CONTROL_BACKUP_REQUESTS_H
+#define KITH_CONTROL_BACKUP_REQUESTS_H
+/*
+ * The requests of `kith backups` and `kith restore`. A backup or a restore becomes a row, which the host with the data
+ * acts on (storage/backup_runs.h). Snapshots and secrets are read from the repository while the client waits.
+ */
+#include "core/control/common/context.h"
+#include "core/control/requests/reads.h"
+
+#define BACKUP_READ_TIME (100 * KITH_SEC)
+
+/* `kind` is that of the message, which may be inside a `forward`. */
+void backup_request_receive(struct reads *r, struct context *c, struct turn *t,
+                            const struct incoming *in, uint32_t kind);
+/* False: it answers something else. */
+bool backup_request_answered(struct reads *r, struct context *c, struct turn *t,
+                             const struct event_data_moved *e);
+
+#endif

@@ -1,0 +1,46 @@
+#ifndef KITH_CONTROL_CHECK_NOW_H
+#define KITH_CONTROL_CHECK_NOW_H
+/*
+ * Health checks on demand (`check_now`), of one instance or of all placed instances of a service, before their interval
+ * has passed. The check of a local instance runs immediately, or the request joins one that is in progress. Its result
+ * counts like any other (health.h), so the row is written and replicated as usual. For each remote instance, one
+ * request goes to its host by `forward`.
+ *
+ * The response is sent when every check has finished and their changes are on this host's disk. A local check finishes
+ * when it has run, is lost (HEALTH_LOST), or its process is gone. A remote check finishes when its host has responded,
+ * is no longer alive, or is silent for longer than a local check can take plus CHECK_NOW_WAY. So no request waits
+ * forever. At most CHECK_ASKS_MAX requests wait at a time.
+ */
+#include "core/state/turn.h"
+
+#define CHECK_ASKS_MAX    64u  /* requests under way; each is for up to CHECK_TARGETS_MAX checks */
+#define CHECK_TARGETS_MAX 256u /* of check_results in proto/client.toml */
+#define CHECK_NOW_WAY     (2 * KITH_SEC)
+/* Numbers of what is handed on; those of forwarding.h are above, those of logs.h below. */
+#define CHECK_NOW_FIRST (UINT64_C(1) << 61)
+
+struct context;
+struct control;
+struct locals;
+struct check_ask;
+
+struct check_asks {          /* a zeroed one is valid and empty */
+    struct check_ask *items; /* owned */
+    uint32_t count;
+    uint64_t last;
+};
+
+void check_asks_deinit(struct check_asks *a);
+
+/* check_now of somebody who may. `forwarded`: as a part of forward. */
+void check_now_ask(struct control *c, struct turn *t, const struct incoming *in, bool forwarded);
+/* A check here has ended; after the instance knows of it. */
+void check_now_checked(struct locals *locals, struct check_asks *check_asks, struct turn *t,
+                       const struct event_checked *e);
+/* Message forwarded. False: it is none of these. */
+bool check_now_forwarded(struct check_asks *check_asks, struct turn *t, const struct incoming *in);
+/* Gives up what will not come any more; returns when to come again. */
+kith_time check_now_settle(struct locals *locals, struct check_asks *check_asks, struct context *c,
+                           struct turn *t);
+
+#endif

@@ -1,0 +1,359 @@
+#include "core/control/requests/control_metrics.h"
+
+#include "core/control/alerts/alerts.h"
+#include "core/control/catalog/service_status.h"
+#include "core/control/common/context.h"
+#include "core/control/host/local.h"
+#include "core/control/scaling/resizing.h"
+#include "core/control/scaling/scaling.h"
+#include "core/control/services/bus_series.h"
+
+#include <string.h>
+
+#define INSTANCE_SERIES 4 /* values of each instance that are known here */
+#define SERVICE_SERIES  3
+#define SIZED_MAX       64u     /* patterns of what is sized by its use */
+#define ALL_OF_IT       100000u /* percent */
+
+/* ---- what is known here ---- */
+
+struct telling {
+    const struct context *c;
+    const struct locals *locals;
+    struct arena mem;
+    struct metric_value *figures;
+    struct metric_process *processes;
+    uint32_t figures_n, processes_n;
+    const struct app_metrics *apps;
+    kith_time now_us;
+};
+
+static void tell(struct telling *w, const char *series, uint64_t value, enum figure_unit unit,
+                 bool adds_up)
+{
+    w->figures[w->figures_n++] = (struct metric_value){
+        .series = bytes_str(series), .value = value, .unit = unit, .adds_up = adds_up};
+}
+
+static struct bytes name_of(struct telling *w, const struct local *i, const struct service *s)
+{
+    struct buf slot = {0};
+
+    slot_print(&slot, &i->slot);
+    const char *name = arena_printf(&w->mem, "instance/" BYTES_FMT "/" BYTES_FMT,
+                                    BYTES_ARG(s->row.name), BYTES_ARG(buf_bytes(&slot)));
+
+    buf_deinit(&slot);
+    return bytes_str(name);
+}
+
+/* Whether it is as fast as its service promises: as the application says, else by its checks. */
+static void tell_in_time(struct telling *w, const struct service *s, struct bytes name,
+                         uint64_t checks_us)
+{
+    const struct service_spec *spec = service_spec(&w->c->catalog, s);
+    uint64_t p95_us = app_metrics_p95(w->apps, name, w->now_us);
+
+    if (!spec || !spec->sla.latency_p95_ms)
+        return;
+    p95_us = p95_us == METRIC_UNKNOWN ? checks_us : p95_us;
+    if (p95_us != METRIC_UNKNOWN)
+        p95_us = p95_us <= spec->sla.latency_p95_ms * 1000ull ? ALL_OF_IT : 0;
+    tell(w, arena_printf(&w->mem, BYTES_FMT "/in_time", BYTES_ARG(name)), p95_us,
+         FIGURE_UNIT_PERCENT, /* adds_up= */ false);
+}
+
+static void count_starting(struct telling *w, const struct service *s)
+{
+    const char *series =
+        arena_printf(&w->mem, "service/" BYTES_FMT "/" METRIC_STARTING, BYTES_ARG(s->row.name));
+
+    for (uint32_t i = 0; i < w->figures_n; i++) {
+        if (bytes_equal_str(w->figures[i].series, series)) {
+            w->figures[i].value += 1000;
+            return;
+        }
+    }
+    tell(w, series, 1000, FIGURE_UNIT_COUNT, /* adds_up= */ false);
+}
+
+static void tell_instance(struct telling *w, struct local *i, const struct service *s)
+{
+    struct control_metrics_since *since = &i->figures;
+    struct bytes name = name_of(w, i, s);
+    uint64_t none = UINT64_MAX;
+
+    tell(w, arena_printf(&w->mem, BYTES_FMT "/restarts", BYTES_ARG(name)),
+         1000ull * (i->restarts - since->restarts), FIGURE_UNIT_COUNT, /* adds_up= */ true);
+    tell(w, arena_printf(&w->mem, BYTES_FMT "/checks", BYTES_ARG(name)),
+         since->checks ? 100000ull * since->passed / since->checks : none, FIGURE_UNIT_PERCENT,
+         /* adds_up= */ false);
+    tell(w, arena_printf(&w->mem, BYTES_FMT "/check_latency", BYTES_ARG(name)),
+         since->checks ? since->took_us / since->checks : none, FIGURE_UNIT_MS,
+         /* adds_up= */ false);
+    tell_in_time(w, s, name, since->checks ? since->took_us / since->checks : none);
+    bool starting = !i->run_ms && (!i->lasted || since->ready_pid != i->pid); /* not of jobs */
+
+    w->processes[w->processes_n++] =
+        (struct metric_process){.of = name, .pid = i->pid, .instance = i->id, .starting = starting};
+    if (starting)
+        count_starting(w, s);
+    *since = (struct control_metrics_since){.restarts = i->restarts,
+                                            .ready_pid = i->lasted ? i->pid : 0};
+}
+
+static void tell_instances(struct telling *w)
+{
+    struct local *i;
+
+    TREE_FOREACH_FROM(i, local_tree, locals_first(w->locals))
+    {
+        const struct service *s = catalog_get(&w->c->catalog, &i->service);
+
+        if (s && s->row.name.len && i->phase != PHASE_IDLE)
+            tell_instance(w, i, s);
+    }
+}
+
+static bool runs_here(const struct telling *w, const struct service *s)
+{
+    struct local *i;
+
+    TREE_FOREACH_FROM(i, local_tree, locals_first(w->locals))
+    {
+        if (i->phase != PHASE_IDLE && ulid_equal(&i->service, &s->id))
+            return true;
+    }
+    return false;
+}
+
+static void tell_available(struct telling *w, const struct service *s)
+{
+    const struct catalog *c = &w->c->catalog;
+    const struct service_spec *spec = service_spec(c, s);
+
+    if (spec && spec->sla.available_ppm && service_wanted(c, s))
+        tell(w, arena_printf(&w->mem, "service/" BYTES_FMT "/available", BYTES_ARG(s->row.name)),
+             service_healthy(c, s) ? ALL_OF_IT : 0, FIGURE_UNIT_PERCENT, /* adds_up= */ false);
+}
+
+static void tell_services(struct telling *w, bool here, uint32_t *left)
+{
+    const struct context *c = w->c;
+    const struct service *s;
+
+    SERVICES_FOREACH(s, &c->catalog)
+    {
+        if (!s->row.name.len || !service_has_spec(s) || *left == 0 || runs_here(w, s) != here)
+            continue;
+        (*left)--;
+        tell(w, arena_printf(&w->mem, "service/" BYTES_FMT "/healthy", BYTES_ARG(s->row.name)),
+             1000ull * service_healthy(&c->catalog, s), FIGURE_UNIT_COUNT, /* adds_up= */ false);
+        tell(w, arena_printf(&w->mem, "service/" BYTES_FMT "/wanted", BYTES_ARG(s->row.name)),
+             1000ull * service_wanted(&c->catalog, s), FIGURE_UNIT_COUNT, /* adds_up= */ false);
+        tell_available(w, s);
+    }
+}
+
+/* Of services that run here and whose instances get more or less by their use: cpu and memory. */
+static const struct bytes *sized_here(struct telling *w, uint32_t *ret_n)
+{
+    struct bytes *ret = w->c->catalog.scaled
+                            ? arena_array(&w->mem, 2 * (size_t)w->c->catalog.known, sizeof(*ret))
+                            : NULL;
+    const struct service *s;
+
+    *ret_n = 0;
+    if (!ret)
+        return NULL;
+    SERVICES_FOREACH(s, &w->c->catalog)
+    {
+        const struct scale_spec *scale = demand_scales(&w->c->catalog, s);
+
+        if (!scale || !resizing_bounded(scale) || !runs_here(w, s) || *ret_n + 2 > SIZED_MAX)
+            continue;
+        ret[(*ret_n)++] = bytes_str(
+            arena_printf(&w->mem, "instance/" BYTES_FMT "/*/cpu", BYTES_ARG(s->row.name)));
+        ret[(*ret_n)++] = bytes_str(
+            arena_printf(&w->mem, "instance/" BYTES_FMT "/*/memory", BYTES_ARG(s->row.name)));
+    }
+    return ret;
+}
+
+static uint32_t count_locals(const struct telling *w)
+{
+    struct local *i;
+    uint32_t n = 0;
+
+    TREE_FOREACH_FROM(i, local_tree, locals_first(w->locals))
+    n++;
+    return n;
+}
+
+void control_metrics_measure(struct control_metrics *f, struct mesh_told *mesh, struct context *c,
+                             const struct locals *all, struct alerts *alerts,
+                             struct scaling *scaling, struct turn *t)
+{
+    struct telling w = {.c = c, .locals = all, .apps = &f->apps, .now_us = t->now_us};
+    uint32_t locals = count_locals(&w), left = CONTROL_METRICS_SERVICES_MAX;
+    uint64_t commands = c->counts.commands_accepted + c->counts.commands_rejected;
+    uint32_t odd_n;
+    const struct bytes *odd = rules_anomaly_series(&alerts->rules, &w.mem, &odd_n);
+    uint32_t needs_n;
+    const struct bytes *needs = sized_here(&w, &needs_n);
+
+    w.figures =
+        arena_array(&w.mem,
+                    1 + locals * (INSTANCE_SERIES + 1) + APP_METRICS_MAX * APP_METRICS_EACH +
+                        SERVICE_SERIES * left + MESH_TOLD_SERVICES * MESH_TOLD_EACH + SCALING_MAX,
+                    sizeof(*w.figures));
+    w.processes = arena_array(&w.mem, locals, sizeof(*w.processes));
+    tell(&w, "kith/commands", 1000 * (commands - f->commands_told), FIGURE_UNIT_COUNT,
+         /* adds_up= */ true);
+    f->commands_told = commands;
+    tell_instances(&w);
+    w.figures_n += app_metrics_tell(&f->apps, t->now_us, w.figures + w.figures_n, &w.mem);
+    w.figures_n += mesh_told_metrics(mesh, t->now_us, w.figures + w.figures_n, &w.mem);
+    facts_add(&alerts->facts, w.figures, w.figures_n);
+    demand_measure(&scaling->demand, c, &alerts->facts, &mesh->status, t);
+    w.figures_n += scaling_metrics(scaling, c, t->now_us, w.figures + w.figures_n, &w.mem);
+    tell_services(&w, /* here= */ true, &left);
+    tell_services(&w, /* here= */ false, &left);
+    effects_add(t->out, &(struct effect){.kind = EFFECT_METRICS,
+                                         .figures = {.figures = w.figures,
+                                                     .figures_n = w.figures_n,
+                                                     .processes = w.processes,
+                                                     .processes_n = w.processes_n,
+                                                     .odd = odd,
+                                                     .odd_n = odd_n,
+                                                     .needs = needs,
+                                                     .needs_n = needs_n}});
+    arena_deinit(&w.mem);
+}
+
+/* ---- who asks for what is kept ---- */
+
+/* The next part of a series' name; what is behind it stays in *rest. */
+static struct bytes next_part(struct bytes *rest)
+{
+    const uint8_t *slash = rest->len ? memchr(rest->data, '/', rest->len) : NULL;
+    size_t len = slash ? (size_t)(slash - rest->data) : rest->len;
+    struct bytes part = bytes_of(rest->data, len);
+
+    len += slash != NULL;
+    *rest = bytes_of(rest->data + len, rest->len - len);
+    return part;
+}
+
+static bool is_slot(const struct instance *i, struct bytes name)
+{
+    struct buf slot = {0};
+
+    struct slot own = instance_slot(i);
+
+    slot_print(&slot, &own);
+    bool is = bytes_equal(buf_bytes(&slot), name);
+
+    buf_deinit(&slot);
+    return is;
+}
+
+/* Of instance/SERVICE/SLOT/...: where that slot runs; of a queue or stream: where a server does. NULL: it is about
+ * something else, or runs nowhere. */
+static const struct ulid *host_of(const struct context *c, struct bytes series)
+{
+    if (bus_series_is(series))
+        return bus_series_host(&c->catalog);
+    struct bytes kind = next_part(&series), service = next_part(&series), slot = next_part(&series);
+    const struct service *s =
+        bytes_equal_str(kind, "instance") ? catalog_find(&c->catalog, service) : NULL;
+    const struct instance *i;
+
+    if (!s)
+        return NULL;
+    INSTANCES_FOREACH (i, service_instances(s)) {
+        if (instance_runs(&c->catalog, i) && is_slot(i, slot))
+            return instance_node(i);
+    }
+    return NULL;
+}
+
+/* False: no member has this name. */
+static bool choose_node(const struct context *c, const struct get_history *request,
+                        struct ulid *ret)
+{
+    const struct member *m;
+    const struct ulid *host;
+
+    *ret = c->self;
+    if (request->node.len) {
+        m = members_find(c->catalog.members, request->node);
+        if (m)
+            *ret = m->id;
+        return m;
+    }
+    host = request->series_n ? host_of(c, request->series[0]) : NULL;
+    if (host)
+        *ret = *host;
+    return true;
+}
+
+static bool has_history(const struct context *c, const struct ulid *node)
+{
+    const struct member *m = members_get(c->catalog.members, node);
+
+    return !m || !m->row || m->row->feature >= FEATURE_HISTORY;
+}
+
+static void read_here(const struct control_metrics *f, struct reads *r, struct context *c,
+                      struct turn *t, const struct incoming *in, struct read_wait *w)
+{
+    if (!f->kept)
+        reads_fail(t, w, FAIL_CODE_NOT_FOUND,
+                   "this host keeps no history: it was started with --history off");
+    else if (reads_add(r, c, t, w))
+        effects_add(t->out, &(struct effect){
+                                .kind = EFFECT_READ_HISTORY,
+                                .read_history = {.request = w->number, .question = in->payload},
+                            });
+}
+
+void control_metrics_get(const struct control_metrics *f, struct reads *r, struct context *c,
+                         struct turn *t, const struct incoming *in, bool forwarded)
+{
+    struct read_wait w = reads_begin(r, in, forwarded);
+    struct get_history request;
+    struct arena mem = {0};
+    struct wire_error err;
+    struct ulid node;
+
+    if (get_history_decode(&request, in->payload, &mem, &err)) {
+        reads_fail(t, &w, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
+    } else if (forwarded) {
+        read_here(f, r, c, t, in, &w);
+    } else if (!choose_node(c, &request, &node)) {
+        reads_fail(t, &w, FAIL_CODE_NOT_FOUND,
+                   "there is no host \"" BYTES_FMT "\", or the name is ambiguous: give its id",
+                   BYTES_ARG(request.node));
+    } else if (ulid_equal(&node, &c->self)) {
+        read_here(f, r, c, t, in, &w);
+    } else if (!has_history(c, &node)) {
+        reads_fail(t, &w, FAIL_CODE_NOT_FOUND, "its version of kithd keeps no history");
+    } else {
+        w.node = node;
+        reads_hand_on(r, c, t, in, &w, WIRE_GET_HISTORY);
+    }
+    arena_deinit(&mem);
+}
+
+void control_metrics_read(struct reads *r, struct turn *t, const struct event_history_read *e)
+{
+    struct read_wait w;
+
+    if (!reads_take(r, e->request, &w))
+        return;
+    if (e->why.len)
+        reads_fail(t, &w, FAIL_CODE_BAD_REQUEST, BYTES_FMT, BYTES_ARG(e->why));
+    else
+        reads_reply(t, &w, WIRE_HISTORY_VALUES, e->answer);
+}

@@ -1,0 +1,17 @@
+#ifndef KITH_CONTROL_EXEC_H
+#define KITH_CONTROL_EXEC_H
+/*
+ * Programs that users run in an instance's environment. The instance's host runs them (src/daemon/supervise/execs.h),
+ * and other hosts forward the request. The profiler is one of these programs, and the only one that can also target a
+ * daemon.
+ *
+ * A name is resolved for the first request only. Later requests name the session's host, so that scaling, an update or
+ * a move does not end a session whose instance still runs.
+ */
+#include "core/control/requests/reads.h"
+
+void exec_ask(struct reads *r, struct context *c, struct turn *t, const struct incoming *in,
+              bool forwarded);
+void exec_said(struct reads *r, struct turn *t, const struct event_exec_said *e);
+
+#endif

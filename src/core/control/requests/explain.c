@@ -1,0 +1,593 @@
+#include "core/control/requests/explain.h"
+
+#include "core/control/catalog/realm_rows.h"
+#include "core/control/commands/draft.h"
+#include "core/control/common/image_rows.h"
+#include "core/control/common/reply.h"
+#include "core/control/control_internal.h"
+#include "core/control/healing/heal_requests.h"
+#include "core/control/placement/colocation.h"
+#include "core/control/placement/hold.h"
+#include "core/control/placement/place.h"
+#include "core/control/placement/regroup.h"
+#include "core/control/placement/room.h"
+#include "core/control/requests/find_instance.h"
+#include "core/control/requests/https_requests.h"
+#include "core/control/requests/ingress_requests.h"
+#include "core/control/requests/jobs.h"
+#include "core/control/requests/lines.h"
+#include "core/control/requests/mesh_report.h"
+#include "core/control/requests/rollout.h"
+#include "core/control/requests/why_claims.h"
+#include "core/control/scaling/scaling.h"
+#include "core/control/services/affinity.h"
+#include "core/control/services/bus.h"
+#include "core/control/services/edges.h"
+#include "core/wire/image_reference.h"
+#include "core/wire/text.h"
+
+#define HEALED_MOST 24 /* lines */
+
+/* ---- images ---- */
+
+/* What `kith why` says about the image of a service, once a host has pulled it. */
+
+/* Whether `path` is the directory `at` or lies below it. */
+static bool covers(struct bytes at, struct bytes path)
+{
+    while (at.len && at.data[at.len - 1] == '/')
+        at.len--;
+    return bytes_starts(path, at) && (path.len == at.len || path.data[at.len] == '/');
+}
+
+static bool is_mounted(const struct container_spec *container, struct bytes path)
+{
+    bool found = false;
+
+    for (uint32_t k = 0; k < container->volumes_n; k++)
+        found = found || covers(container->volumes[k].at, path);
+    for (uint32_t k = 0; k < container->mounts_n; k++)
+        found = found || covers(container->mounts[k].at, path);
+    return found;
+}
+
+/* Warns of each VOLUME of the image that no mount covers. A Compose file gets a volume for each, so it has none. */
+static void why_image(struct lines *l, const struct context *c, const struct turn *t,
+                      const struct service *s)
+{
+    const struct service_spec *spec = service_spec(&c->catalog, s);
+    struct image_row image;
+
+    if (!spec || !spec->container.image.len ||
+        !image_rows_find(&c->catalog, t, image_reference_of(&spec->container, &l->mem), &image,
+                         &l->mem))
+        return;
+    for (uint32_t k = 0; k < image.volumes_n; k++) {
+        if (!is_mounted(&spec->container, image.volumes[k]))
+            lines_add(
+                l,
+                "warning: its image declares the VOLUME " BYTES_FMT
+                ", which no mount covers, so data there is lost with the container: add `volumes: [{data: " BYTES_FMT
+                "}]`",
+                BYTES_ARG(image.volumes[k]), BYTES_ARG(image.volumes[k]));
+    }
+}
+
+/* ---- explanations ---- */
+
+static const struct placement *bad_slot(const struct context *c, const struct service *s,
+                                        const struct instance **ret)
+{
+    struct placement *p;
+
+    TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
+    {
+        if (!service_wants_slot(&c->catalog, s, &p->slot) || ulid_is_zero(&p->row.node))
+            continue;
+        *ret = catalog_placed(&c->catalog, p);
+        if (!*ret || !instance_healthy(&c->catalog, *ret))
+            return p;
+    }
+    return NULL;
+}
+
+/* Its slot waits for a host that is not there. */
+static bool explain_data(struct buf *text, const struct place *place, const struct context *c,
+                         const struct service *s, const struct placement *p)
+{
+    struct turn now = {0};
+    struct ulid holder;
+    kith_time at_us = KITH_NEVER;
+
+    if (!hold_binds(&c->catalog, &place->lost, &now, s, p, &holder, &at_us) ||
+        node_lives(&c->catalog, &holder))
+        return false;
+    const struct volume *volume = volumes_anchor(&c->catalog, service_spec(&c->catalog, s));
+    struct buf slot = {0};
+
+    if (volume && ulid_equal(&volume->home, &holder) && volume->pool.standbys_n) {
+        buf_printf(
+            text,
+            "the volume " BYTES_FMT " is on " BYTES_FMT ", which is down: `kith volumes` shows "
+            "whether a standby takes over, and what its copy lacks. If none does, `kith volume promote " BYTES_FMT
+            "` continues with the newest copy",
+            BYTES_ARG(volume->name), BYTES_ARG(node_called(&c->catalog, &holder)),
+            BYTES_ARG(volume->name));
+        return true;
+    }
+    if (volume && ulid_equal(&volume->home, &holder)) {
+        buf_printf(text,
+                   "the volume " BYTES_FMT " is on " BYTES_FMT
+                   ", which is down: it waits for that host. `kith volume move " BYTES_FMT
+                   " --empty` starts it elsewhere with an empty volume",
+                   BYTES_ARG(volume->name), BYTES_ARG(node_called(&c->catalog, &holder)),
+                   BYTES_ARG(volume->name));
+        return true;
+    }
+    if (service_spec(&c->catalog, s)->data != DATA_KIND_STATE) {
+        buf_printf(
+            text,
+            "that host is unreachable, and may still run it: `partition: owner` waits for that host. `kith forget " BYTES_FMT
+            "` starts it elsewhere",
+            BYTES_ARG(node_name(&c->catalog, &holder)));
+        return true;
+    }
+    slot_print(&slot, &p->slot);
+    buf_printf(
+        text,
+        "its data is on " BYTES_FMT ", which is down: it waits for that host. `kith move " BYTES_FMT
+        "/%s --empty` starts it elsewhere without the data",
+        BYTES_ARG(node_called(&c->catalog, &holder)), BYTES_ARG(s->row.name), buf_cstr(&slot));
+    buf_deinit(&slot);
+    return true;
+}
+
+/* Its host does not live, and until something else is known the slot stays with it. */
+static void explain_host(struct buf *text, const struct context *c, const struct placement *p)
+{
+    const struct member *host = members_get(c->catalog.members, &p->row.node);
+
+    if (host && host->restarting) {
+        int day_s = (int)(members_back_us(c->catalog.members, host) / KITH_SEC % 86400);
+
+        buf_printf(
+            text,
+            "the host's daemon announced a restart, and has until %02d:%02d:%02d UTC to return",
+            day_s / 3600, day_s / 60 % 60, day_s % 60);
+    } else if (host && host->state == MEMBER_STATE_DEAD) {
+        buf_printf(
+            text,
+            "the host does not respond: another host takes the slot once this one is confirmed dead, or in %d s at the latest",
+            (int)(VACANCY_BACK / KITH_SEC));
+    } else {
+        buf_str(text, "the host is gone: another host is about to take the slot");
+    }
+}
+
+static void explain_nowhere(struct buf *text, const struct catalog *c, const struct service *s,
+                            struct tally *tally)
+{
+    buf_str(text, "the host does not respond, and ");
+    room_explain(text, c, s, tally);
+}
+
+/* No slot of a job is wanted between two runs, so nothing else would tell that none can begin. */
+static struct bytes explain_job(const struct catalog *c, const struct service *s,
+                                struct tally *tally)
+{
+    struct slot slot = slot_ordinal(0);
+    const struct placement *p = catalog_placement(s, &slot);
+    struct buf text = {0};
+
+    if (!service_active(c, s) || (p && !ulid_is_zero(&p->row.node)) ||
+        (service_spec(c, s)->job.kind == JOB_KIND_ONCE && p && !p->row.waits_ms) ||
+        room_anywhere(c, s, tally))
+        return (struct bytes){0};
+    buf_str(&text, "no run can start: ");
+    room_explain(&text, c, s, tally);
+    struct bytes ret =
+        arena_bytes(tally->mem, wire_text_clip(buf_bytes(&text), SERVICE_INFO_PROBLEM_MAX));
+
+    buf_deinit(&text);
+    return ret;
+}
+
+struct bytes explain_problem(const struct place *place, const struct context *c,
+                             const struct service *s, struct tally *tally)
+{
+    struct arena *mem = tally->mem;
+    uint32_t wanted = service_wanted(&c->catalog, s);
+    const struct instance *i = NULL;
+    const struct placement *p;
+    struct buf text = {0}, slot = {0};
+
+    if (s->row.desired == DESIRED_REMOVED)
+        return bytes_str("is being removed");
+    if (service_serving(&c->catalog, s) + service_finished(s, /* well= */ true) >= wanted)
+        return s->job ? explain_job(&c->catalog, s, tally) : (struct bytes){0};
+    p = bad_slot(c, s, &i);
+    if (!p) {
+        room_explain(&text, &c->catalog, s, tally);
+    } else {
+        slot_print(&slot, &p->slot);
+        buf_printf(&text, "slot %s on " BYTES_FMT ": ", buf_cstr(&slot),
+                   BYTES_ARG(node_called(&c->catalog, &p->row.node)));
+        if (placement_answers(&c->catalog, p))
+            buf_str(&text, "responds, but its host's daemon is down");
+        else if (explain_data(&text, place, c, s, p))
+            ;
+        else if (!node_lives(&c->catalog, &p->row.node) && !room_anywhere(&c->catalog, s, tally))
+            explain_nowhere(&text, &c->catalog, s, tally);
+        else if (!node_lives(&c->catalog, &p->row.node))
+            explain_host(&text, c, p);
+        else if (!i)
+            buf_str(&text, "placed, the host has not responded yet");
+        else
+            buf_printf(&text, "%s, " BYTES_FMT, instance_state_name((enum instance_state)i->state),
+                       BYTES_ARG(instance_says(i, mem)->reason));
+    }
+    struct bytes ret = wire_text_make(mem, buf_bytes(&text), SERVICE_INFO_PROBLEM_MAX);
+
+    buf_deinit(&text);
+    buf_deinit(&slot);
+    return ret;
+}
+
+struct bytes explain_broken_rule(const struct catalog *c, const struct service *s,
+                                 struct tally *tally)
+{
+    struct placement *p;
+    struct buf text = {0};
+
+    if (!affinity_concerns(c, s) || !service_active(c, s))
+        return (struct bytes){0};
+    tally_service(tally, c, s);
+    TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
+    {
+        const struct tally_host *h = tally_find(tally, &p->row.node);
+
+        if (text.len || !h || !h->objection.other.len || !service_wants_slot(c, s, &p->slot))
+            continue;
+        buf_printf(&text, "violates a placement rule: " BYTES_FMT " ",
+                   BYTES_ARG(node_name(c, &h->node)));
+        colocation_print(&text, &h->objection);
+    }
+    struct bytes ret = arena_bytes(tally->mem, buf_bytes(&text));
+
+    buf_deinit(&text);
+    return ret;
+}
+
+static void why_placement(struct lines *l, const struct context *c, const struct placement *p)
+{
+    struct buf slot = {0};
+
+    slot_print(&slot, &p->slot);
+    if (ulid_is_zero(&p->row.node))
+        lines_add(l, "slot %s is withdrawn, epoch %llu", buf_cstr(&slot),
+                  (unsigned long long)p->epoch);
+    else
+        lines_add(l, "slot %s is placed on " BYTES_FMT " by " BYTES_FMT ", epoch %llu",
+                  buf_cstr(&slot), BYTES_ARG(node_called(&c->catalog, &p->row.node)),
+                  BYTES_ARG(node_called(&c->catalog, &p->row.coordinator)),
+                  (unsigned long long)p->epoch);
+    for (uint32_t k = 0; k < p->row.reasons_n; k++)
+        lines_add(l, "  because: " BYTES_FMT, BYTES_ARG(p->row.reasons[k]));
+    if (!ulid_is_zero(&p->row.cause))
+        lines_add(l, "  caused by command %s", ulid_text(&p->row.cause).s);
+    buf_deinit(&slot);
+}
+
+/* Its row says that it runs, but only its host could have written anything else. */
+static bool is_unconfirmed(const struct catalog *c, const struct instance *i)
+{
+    return instance_state_runs((enum instance_state)i->state) && !node_lives(c, instance_node(i)) &&
+           !instance_healthy(c, i);
+}
+
+static const char *state_text(const struct catalog *c, const struct instance *i)
+{
+    return is_unconfirmed(c, i) ? "unreachable"
+                                : instance_state_name((enum instance_state)i->state);
+}
+
+static const char *reason_text(struct lines *l, const struct catalog *c, const struct instance *i)
+{
+    struct bytes reason = instance_says(i, &l->mem)->reason;
+
+    if (!is_unconfirmed(c, i))
+        return arena_str(&l->mem, reason);
+    return arena_printf(&l->mem,
+                        BYTES_FMT " does not respond; its last report was \"%s: " BYTES_FMT "\"",
+                        BYTES_ARG(node_called(c, instance_node(i))),
+                        instance_state_name((enum instance_state)i->state), BYTES_ARG(reason));
+}
+
+static void why_instance(struct lines *l, const struct context *c, const struct instance *i)
+{
+    const struct instance_row *says = instance_says(i, &l->mem);
+    const struct service *s = i->service;
+    struct slot slot = instance_slot(i);
+    const struct placement *p = catalog_placement(s, &slot);
+
+    lines_add(l, "instance %s of " BYTES_FMT " on " BYTES_FMT " is %s", ulid_text(instance_id(i)).s,
+              BYTES_ARG(s && s->known ? s->row.name : bytes_str("?")),
+              BYTES_ARG(node_called(&c->catalog, instance_node(i))), state_text(&c->catalog, i));
+    if (is_unconfirmed(&c->catalog, i))
+        lines_add(l, "%s", reason_text(l, &c->catalog, i));
+    else if (!node_lives(&c->catalog, instance_node(i)))
+        lines_add(l, instance_healthy(&c->catalog, i)
+                         ? "its host's daemon is down, but the instance responds"
+                         : "its host does not respond, so it does not count as healthy");
+    if (!is_unconfirmed(&c->catalog, i))
+        lines_add(l, "its host reports: " BYTES_FMT, BYTES_ARG(says->reason));
+    else if (s && s->known)
+        lines_add(l,
+                  "it does not count as healthy: `kith why " BYTES_FMT "` shows what happens next",
+                  BYTES_ARG(s->row.name));
+    for (uint32_t k = 0; k < says->waits_n; k++)
+        lines_add(l, "it waits for " BYTES_FMT, BYTES_ARG(says->waits[k]));
+    if (says->restarts)
+        lines_add(l, "it was restarted %u times", says->restarts);
+    if (p && !instance_placed(&c->catalog, i))
+        lines_add(l, "its slot was reassigned:");
+    if (p)
+        why_placement(l, c, p);
+    else
+        lines_add(l, "it no longer has a placement");
+}
+
+static void why_held(struct lines *l, const struct catalog *c, const struct service *s,
+                     const struct service *need)
+{
+    struct buf why = {0};
+
+    edges_tell_held(&why, c, s, need);
+    lines_add(l, "needs " BYTES_FMT ": ignored, %s", BYTES_ARG(need->row.name), buf_cstr(&why));
+    buf_deinit(&why);
+}
+
+static void why_needs(struct lines *l, const struct context *c, const struct service *s)
+{
+    const struct service_spec *spec = service_spec(&c->catalog, s);
+
+    for (uint32_t k = 0; spec && k < spec->needs_n; k++) {
+        const struct service *need = catalog_find(&c->catalog, spec->needs[k]);
+
+        if (!need)
+            lines_add(l, "needs " BYTES_FMT ", which does not exist", BYTES_ARG(spec->needs[k]));
+        else if (graph_edge_state(c->catalog.graph, &s->id, &need->id) == GRAPH_HELD)
+            why_held(l, &c->catalog, s, need);
+        else if (need->job)
+            lines_add(l, "needs a successful run of " BYTES_FMT ": %s", BYTES_ARG(need->row.name),
+                      service_succeeded(need) ? "one has succeeded" : "none has succeeded yet");
+        else
+            lines_add(l, "needs " BYTES_FMT ": %u of %u healthy", BYTES_ARG(need->row.name),
+                      service_healthy(&c->catalog, need), service_wanted(&c->catalog, need));
+    }
+}
+
+/* It may come later, so a file that names it is taken: a misspelt one would lock out whom it meant. */
+static void why_allowed(struct lines *l, const struct context *c, const struct service *s)
+{
+    const struct service_spec *spec = service_spec(&c->catalog, s);
+
+    for (uint32_t k = 0; spec && k < spec->mesh.allow_n; k++) {
+        if (!catalog_find(&c->catalog, spec->mesh.allow[k]))
+            lines_add(l, "allow: names " BYTES_FMT ", which does not exist",
+                      BYTES_ARG(spec->mesh.allow[k]));
+    }
+}
+
+static void why_count(struct lines *l, struct context *c, struct turn *t, const struct service *s)
+{
+    struct arena mem = {0};
+    struct realm of;
+
+    if (realm_rows_rest(t->state, s->row.name, &of, &mem))
+        lines_add(l,
+                  "it belongs to the realm " BYTES_FMT ", which runs in " BYTES_FMT
+                  " (`kith standby`)",
+                  BYTES_ARG(of.name), BYTES_ARG(of.row.bridge));
+    arena_deinit(&mem);
+    if (s->job) {
+        lines_add(l, "job " BYTES_FMT " should be %s", BYTES_ARG(s->row.name),
+                  desired_name(s->row.desired));
+        jobs_explain(l, c, t, s);
+    } else {
+        lines_add(l, "service " BYTES_FMT " should be %s: %u of %u healthy", BYTES_ARG(s->row.name),
+                  desired_name(s->row.desired), service_healthy(&c->catalog, s),
+                  service_wanted(&c->catalog, s));
+    }
+}
+
+/* Where it runs against a rule about another service. */
+static void why_objected(struct lines *l, const struct catalog *c, const struct service *s,
+                         const struct placement *p, struct tally *tally)
+{
+    if (!affinity_concerns(c, s) || !service_wants_slot(c, s, &p->slot) || placement_moves(p))
+        return;
+    tally_service(tally, c, s);
+    const struct tally_host *h = tally_find(tally, &p->row.node);
+    struct buf why = {0};
+
+    if (!h || !h->objection.other.len)
+        return;
+    colocation_print(&why, &h->objection);
+    lines_add(l, "  violates a placement rule: that host %s; %s", buf_cstr(&why),
+              regroup_moves(service_spec(c, s)) ? "it moves as soon as another host can run it"
+                                                : "it stays until `kith move` moves it");
+    buf_deinit(&why);
+}
+
+/* An update keeps an instance on its host without a look at the room there. */
+static void why_overcommitted(struct lines *l, const struct catalog *c, const struct service *s,
+                              struct tally *tally)
+{
+    const struct service_spec *spec = service_spec(c, s);
+    struct placement *p;
+
+    if (!spec || !spec->resources.memory_bytes || !service_active(c, s))
+        return;
+    tally_service(tally, c, s);
+    TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
+    {
+        const struct tally_host *h = tally_find(tally, &p->row.node);
+
+        if (!h || !h->most.memory_bytes || h->used.memory_bytes <= h->most.memory_bytes)
+            continue;
+        lines_add(
+            l,
+            "warning: " BYTES_FMT " has %llu MiB of memory, and %llu MiB are reserved there; "
+            "an instance that stops may not start again: lower a reservation, or move a service",
+            BYTES_ARG(node_called(c, &h->node)), (unsigned long long)(h->most.memory_bytes >> 20),
+            (unsigned long long)(h->used.memory_bytes >> 20));
+        return;
+    }
+}
+
+static void why_service(struct lines *l, const struct place *place, struct context *c,
+                        struct turn *t, const struct service *s)
+{
+    struct arena mem = {0};
+    struct tally tally = {.mem = &mem};
+    struct bytes problem = explain_problem(place, c, s, &tally);
+    struct bytes back = rollout_back(t->state, s, &mem);
+    struct placement *p;
+    struct ulid coordinator;
+    uint32_t withdrawn = 0;
+
+    why_count(l, c, t, s);
+    if (back.len)
+        lines_add(l, "the last applied version was rolled back: " BYTES_FMT " (`kith rollout`)",
+                  BYTES_ARG(back));
+    if (problem.len)
+        lines_add(l, "%s" BYTES_FMT,
+                  s->job ? "" : "not at its desired count: ", BYTES_ARG(problem));
+    if (place_coordinator(&c->catalog, &s->id, &coordinator))
+        lines_add(l, BYTES_FMT " decides its placement",
+                  BYTES_ARG(node_called(&c->catalog, &coordinator)));
+    if (!ulid_is_zero(&s->row.command))
+        lines_add(l, "last changed by command %s", ulid_text(&s->row.command).s);
+    why_overcommitted(l, &c->catalog, s, &tally);
+    why_needs(l, c, s);
+    why_allowed(l, c, s);
+    why_image(l, c, t, s);
+    TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
+    {
+        const struct instance *i = catalog_placed(&c->catalog, p);
+
+        if (ulid_is_zero(&p->row.node) && (s->job || withdrawn++)) /* a job: between two runs */
+            continue;
+        why_placement(l, c, p);
+        why_objected(l, &c->catalog, s, p, &tally);
+        if (i)
+            lines_add(l, "  %s is %s: %s", ulid_text(instance_id(i)).s, state_text(&c->catalog, i),
+                      reason_text(l, &c->catalog, i));
+    }
+    if (withdrawn > 1)
+        lines_add(l, "%u more slots are withdrawn", withdrawn - 1);
+    arena_deinit(&mem);
+}
+
+/* What was said to the command that set its count. */
+static bool count_verdict(const struct state *state, const struct service *s, struct arena *mem,
+                          struct command_event_row *ret)
+{
+    const struct row *row = state_get(state, TABLE_ID_COUNT, ulid_bytes(&s->id));
+    struct count_row count;
+    struct wire_error err;
+
+    return row && !count_row_decode(&count, row->value, mem, &err) &&
+           draft_verdict(state, &count.command, mem, ret);
+}
+
+/* What its count follows, the last decision with what it was made by, and the last change, whoever made it. */
+static void why_scaled(struct lines *l, const struct scaling *scaling, const struct context *c,
+                       const struct turn *t, const struct service *s)
+{
+    const struct scale_spec *spec = demand_scales(&c->catalog, s);
+    const struct scaled *known = spec ? scaling_of(scaling, &s->id) : NULL;
+    struct command_event_row said;
+    struct buf text = {0};
+    struct ulid decides;
+
+    if (!spec)
+        return;
+    lines_add(l, "it autoscales from %u to %u instances, by %s", spec->min, spec->max,
+              scale_by_name(spec->by));
+    if (known) {
+        scaling_print(&text, known, spec);
+        lines_add(l, "  " BYTES_FMT, BYTES_ARG(buf_bytes(&text)));
+    } else if (place_coordinates(&c->catalog, &s->id)) {
+        lines_add(l, "  its load is not known yet");
+    } else if (place_coordinator(&c->catalog, &s->id, &decides)) {
+        lines_add(l,
+                  "  " BYTES_FMT " makes the scaling decisions: run `kith why` there for details",
+                  BYTES_ARG(node_called(&c->catalog, &decides)));
+    }
+    if (resizing_bounded(spec)) {
+        buf_reset(&text);
+        scaling_print_size(&text, known, service_spec(&c->catalog, s));
+        lines_add(l, "  " BYTES_FMT, BYTES_ARG(buf_bytes(&text)));
+    }
+    if (count_verdict(t->state, s, &l->mem, &said))
+        lines_add(l, "  last: " BYTES_FMT, BYTES_ARG(said.why));
+    buf_deinit(&text);
+}
+
+/* What was done about it by itself. */
+static void why_healed(struct lines *l, const struct turn *t, const struct service *s)
+{
+    struct bytes lines[HEALED_MOST];
+    uint32_t n = heal_explain(t, &s->id, lines, HEALED_MOST, &l->mem);
+
+    for (uint32_t i = 0; i < n; i++)
+        lines_add(l, BYTES_FMT, BYTES_ARG(lines[i]));
+}
+
+static void why_off_the_bus(struct lines *l, const struct catalog *c, const struct service *s)
+{
+    struct buf why = {0};
+
+    if (bus_excludes(c, s, &why))
+        lines_add(l, "it has no access to the message bus: %s", buf_cstr(&why));
+    buf_deinit(&why);
+}
+
+void explain_why(struct control *control, struct turn *t, const struct incoming *in)
+{
+    struct context *c = &control->context;
+    struct lines l = {0};
+    struct get_why request;
+    struct arena mem = {0};
+    struct wire_error err;
+
+    if (get_why_decode(&request, in->payload, &mem, &err)) {
+        reply_bad(t, in, &err);
+        arena_deinit(&mem);
+        return;
+    }
+    const struct service *s = catalog_find(&c->catalog, request.what);
+    const struct instance *i = s ? NULL : find_instance(c, request.what);
+
+    if (s) {
+        why_service(&l, &control->place, c, t, s);
+        why_claims(&l, &c->catalog, in->rights, s);
+        why_scaled(&l, &control->scaling, c, t, s);
+        why_healed(&l, t, s);
+        why_off_the_bus(&l, &c->catalog, s);
+        mesh_told_explain(&l, &control->mesh, c, t->state, service_spec(&c->catalog, s));
+        ingress_explain(&l, c, t->state, service_spec(&c->catalog, s));
+        https_explain(&l, c, t, s);
+    } else if (i) {
+        why_instance(&l, c, i);
+    }
+    if (!s && !i) {
+        turn_fail(t, in, FAIL_CODE_NOT_FOUND, "%s", find_instance_failure(c, request.what, &mem));
+    } else {
+        why_output_answer(control, t, in, &l, s, i);
+    }
+    lines_deinit(&l);
+    arena_deinit(&mem);
+}

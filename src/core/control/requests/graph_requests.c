@@ -1,0 +1,296 @@
+#include "core/control/requests/graph_requests.h"
+
+#include "core/control/catalog/service_status.h"
+#include "core/control/common/reply.h"
+#include "core/control/placement/impact.h"
+#include "core/control/services/edge_history.h"
+#include "core/control/services/edges.h"
+#include "core/wire/text.h"
+#include "lib/base/ascii.h"
+#include "lib/graph/graph_query.h"
+
+#include <stdlib.h>
+
+/* ---- what it is ---- */
+
+struct layered {
+    struct ulid id; /* first: the key */
+    uint32_t layer;
+};
+
+static int by_id(const void *a, const void *b)
+{
+    return ulid_compare(a, b);
+}
+
+/* All graph_node_count() of them, by id. */
+static const struct layered *list_layers(const struct graph *g, struct arena *mem)
+{
+    struct graph_layers layers = graph_layers(g, mem);
+    struct layered *all = arena_array(mem, graph_node_count(g) + 1, sizeof(*all));
+    size_t n = 0;
+
+    for (size_t k = 0; k < layers.count; k++) {
+        for (size_t j = 0; j < layers.layers[k].count; j++)
+            all[n++] = (struct layered){layers.layers[k].ids[j], (uint32_t)k};
+    }
+    qsort(all, n, sizeof(*all), by_id);
+    return all;
+}
+
+static struct node_info node_of(const struct catalog *c, const struct service *s,
+                                const struct layered *layers)
+{
+    const struct layered *at =
+        bsearch(&s->id, layers, graph_node_count(c->graph), sizeof(*layers), by_id);
+
+    return (struct node_info){.name = s->row.name,
+                              .layer = at ? at->layer : 0,
+                              .healthy = service_healthy(c, s),
+                              .count = service_wanted(c, s)};
+}
+
+static struct edge_info edge_of(const struct catalog *c, const struct service *s, uint32_t k,
+                                struct arena *mem)
+{
+    struct edge_view e = edges_at(c, s, service_spec(c, s), k);
+    struct edge_info info = {.from = s->row.name,
+                             .to = e.to ? e.to->row.name : e.name,
+                             .wants = e.optional,
+                             .held = e.held,
+                             .missing = !e.to,
+                             .on_loss = e.on_loss};
+    struct buf why = {0};
+
+    if (e.held) {
+        edges_tell_held(&why, c, s, e.to);
+        info.why = wire_text_make(mem, buf_bytes(&why), EDGE_INFO_WHY_MAX);
+    }
+    buf_deinit(&why);
+    return info;
+}
+
+static void list_graph(const struct catalog *c, struct service_graph *ret, struct arena *mem)
+{
+    const struct layered *layers = list_layers(c->graph, mem);
+    struct node_info *nodes = arena_array(mem, ret->nodes_n, sizeof(*nodes));
+    struct edge_info *edges = arena_array(mem, ret->edges_n, sizeof(*edges));
+    const struct content *n;
+
+    *ret = (struct service_graph){.nodes = nodes, .edges = edges};
+    NAMES_FOREACH(n, c)
+    {
+        const struct service *s = catalog_find(c, content_key(n));
+
+        if (!s || !service_has_spec(s) || !bytes_equal(s->row.name, content_key(n)))
+            continue;
+        nodes[ret->nodes_n++] = node_of(c, s, layers);
+        for (uint32_t k = 0; k < edges_count(service_spec(c, s)); k++)
+            edges[ret->edges_n++] = edge_of(c, s, k, mem);
+    }
+}
+
+static void answer_graph(struct context *c, struct turn *t, const struct incoming *in)
+{
+    struct service_graph answer = {0};
+    struct arena mem = {0};
+    struct buf out = {0};
+    const struct content *n;
+
+    NAMES_FOREACH(n, &c->catalog)
+    {
+        const struct service *s = catalog_find(&c->catalog, content_key(n));
+
+        answer.nodes_n++;
+        answer.edges_n += s ? edges_count(service_spec(&c->catalog, s)) : 0;
+    }
+    if (answer.nodes_n > SERVICE_GRAPH_NODES_MAX_ITEMS ||
+        answer.edges_n > SERVICE_GRAPH_EDGES_MAX_ITEMS) {
+        turn_fail(
+            t, in, FAIL_CODE_BAD_REQUEST,
+            "a graph of %u services and %u edges is too large to show: use `kith why NAME` or `kith impact NAME` for one service",
+            answer.nodes_n, answer.edges_n);
+        return;
+    }
+    list_graph(&c->catalog, &answer, &mem);
+    service_graph_encode(&out, &answer);
+    reply_send(t, in, WIRE_SERVICE_GRAPH, &out);
+    buf_deinit(&out);
+    arena_deinit(&mem);
+}
+
+/* ---- how it changed ---- */
+
+static void count_change(struct graph_version *v, const struct edge_change *e, struct arena *mem)
+{
+    struct bytes *names = (struct bytes *)(uintptr_t)v->services;
+
+    if (!names)
+        v->services = names = arena_array(mem, GRAPH_VERSION_SERVICES_MAX_ITEMS, sizeof(*names));
+    v->at_ms = hlc_wall_us(e->stamp) / KITH_MS;
+    v->command = e->command;
+    v->added += e->before == EDGE_KIND_NONE;
+    v->removed += e->after == EDGE_KIND_NONE;
+    v->changed += e->before != EDGE_KIND_NONE && e->after != EDGE_KIND_NONE;
+    if (v->services_n < GRAPH_VERSION_SERVICES_MAX_ITEMS &&
+        !(v->services_n && bytes_equal(names[v->services_n - 1], e->from)))
+        names[v->services_n++] = e->from;
+}
+
+/* The newest is the first of them. */
+static void count_edges(const struct edge_history *h, struct graph_version *versions, uint32_t n)
+{
+    int64_t edges = 0;
+
+    for (uint32_t k = 0; k < h->count; k++)
+        edges += (h->changes[k].before == EDGE_KIND_NONE) - (h->changes[k].after == EDGE_KIND_NONE);
+    for (uint32_t k = 0; k < n; k++) {
+        versions[k].edges = edges > 0 ? (uint32_t)edges : 0;
+        edges += (int64_t)versions[k].removed - versions[k].added;
+    }
+}
+
+static void answer_versions(struct context *c, struct turn *t, const struct incoming *in)
+{
+    struct edge_history h;
+    struct buf out = {0};
+
+    edge_history_read(&h, &c->catalog, t->state);
+    uint32_t newest = edge_history_newest(&h);
+    uint32_t n =
+        newest < GRAPH_VERSIONS_VERSIONS_MAX_ITEMS ? newest : GRAPH_VERSIONS_VERSIONS_MAX_ITEMS;
+    struct graph_version *versions = arena_array(&h.mem, n, sizeof(*versions));
+
+    for (uint32_t k = 0; k < h.count; k++) {
+        uint32_t back = newest - h.versions[k];
+
+        if (back >= n)
+            continue;
+        versions[back].number = h.versions[k];
+        count_change(&versions[back], &h.changes[k], &h.mem);
+    }
+    count_edges(&h, versions, n);
+    graph_versions_encode(&out, &(struct graph_versions){.versions = versions, .versions_n = n});
+    reply_send(t, in, WIRE_GRAPH_VERSIONS, &out);
+    buf_deinit(&out);
+    edge_history_deinit(&h);
+}
+
+/* By its number or its command; an empty text leaves *ret as it is. False: there is none. */
+static bool find_version(const struct edge_history *h, struct bytes text, uint32_t *ret)
+{
+    struct ulid command;
+    uint64_t number = 0;
+
+    if (!text.len)
+        return true;
+    if (ulid_parse(&command, text) == 0 && !ulid_is_zero(&command)) {
+        for (uint32_t k = 0; k < h->count; k++)
+            number = ulid_equal(&h->changes[k].command, &command) ? h->versions[k] : number;
+        *ret = (uint32_t)number;
+        return number != 0;
+    }
+    if (!ascii_read_number(text, edge_history_newest(h), &number))
+        return false;
+    *ret = (uint32_t)number;
+    return true;
+}
+
+static void no_version(struct turn *t, const struct incoming *in, const struct edge_history *h,
+                       struct bytes text)
+{
+    turn_fail(t, in, FAIL_CODE_NOT_FOUND,
+              "the graph has no version \"" BYTES_FMT
+              "\": give a number from 0 to %u, or a command "
+              "that `kith graph versions` lists",
+              BYTES_ARG(text), edge_history_newest(h));
+}
+
+static void send_diff(struct turn *t, const struct incoming *in, struct edge_history *h,
+                      const struct get_graph_diff *request)
+{
+    struct graph_diff answer = {.to = edge_history_newest(h)};
+    struct buf out = {0};
+
+    if (!find_version(h, request->to, &answer.to)) {
+        no_version(t, in, h, request->to);
+        return;
+    }
+    answer.from = answer.to ? answer.to - 1 : 0;
+    if (!find_version(h, request->from, &answer.from)) {
+        no_version(t, in, h, request->from);
+        return;
+    }
+    answer.changes = edge_history_diff(h, answer.from, answer.to, &h->mem, &answer.changes_n);
+    if (answer.changes_n > GRAPH_DIFF_CHANGES_MAX_ITEMS) {
+        turn_fail(t, in, FAIL_CODE_BAD_REQUEST,
+                  "these versions differ in %u edges, too many to show", answer.changes_n);
+        return;
+    }
+    graph_diff_encode(&out, &answer);
+    reply_send(t, in, WIRE_GRAPH_DIFF, &out);
+    buf_deinit(&out);
+}
+
+static void answer_diff(struct context *c, struct turn *t, const struct incoming *in)
+{
+    struct get_graph_diff request;
+    struct edge_history h;
+    struct wire_error err;
+
+    if (get_graph_diff_decode(&request, in->payload, &t->out->mem, &err)) {
+        reply_bad(t, in, &err);
+        return;
+    }
+    edge_history_read(&h, &c->catalog, t->state);
+    send_diff(t, in, &h, &request);
+    edge_history_deinit(&h);
+}
+
+/* ---- what a loss would do ---- */
+
+static void answer_impact(struct place *place, struct context *c, struct turn *t,
+                          const struct incoming *in)
+{
+    struct get_impact request;
+    struct wire_error err;
+
+    if (get_impact_decode(&request, in->payload, &t->out->mem, &err)) {
+        reply_bad(t, in, &err);
+        return;
+    }
+    const struct service *s = catalog_find(&c->catalog, request.name);
+    const struct member *m = members_find(c->catalog.members, request.name);
+
+    if (!s && !m) {
+        turn_fail(t, in, FAIL_CODE_NOT_FOUND, "there is no service or host " BYTES_FMT,
+                  BYTES_ARG(request.name));
+        return;
+    }
+    struct arena mem = {0};
+    struct buf out = {0};
+    struct impact *all = impact_new(&c->catalog, &mem);
+    struct what_if loss;
+
+    if (!s)
+        what_if_lost(place, c, t, &m->id, 1, &loss, &mem);
+    struct impact_list answer = s ? impact_of_service(all, s, &mem)
+                                  : impact_of_hosts(all, &loss, /* meanwhile= */ false, &mem);
+
+    impact_list_encode(&out, &answer);
+    reply_send(t, in, WIRE_IMPACT_LIST, &out);
+    buf_deinit(&out);
+    arena_deinit(&mem);
+}
+
+void graph_answer(struct place *place, struct context *c, struct turn *t, const struct incoming *in)
+{
+    if (in->envelope->kind == WIRE_GET_GRAPH)
+        answer_graph(c, t, in);
+    else if (in->envelope->kind == WIRE_GET_GRAPH_VERSIONS)
+        answer_versions(c, t, in);
+    else if (in->envelope->kind == WIRE_GET_GRAPH_DIFF)
+        answer_diff(c, t, in);
+    else
+        answer_impact(place, c, t, in);
+}

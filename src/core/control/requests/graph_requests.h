@@ -1,0 +1,11 @@
+#ifndef KITH_CONTROL_GRAPH_REQUESTS_H
+#define KITH_CONTROL_GRAPH_REQUESTS_H
+/* Requests about the dependency graph: its current state, its history, and the impact of a loss. */
+#include "core/control/common/context.h"
+
+struct place;
+
+void graph_answer(struct place *place, struct context *c, struct turn *t,
+                  const struct incoming *in);
+
+#endif

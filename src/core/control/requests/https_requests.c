@@ -1,0 +1,353 @@
+#include "core/control/requests/https_requests.h"
+
+#include "core/control/common/reply.h"
+#include "core/control/https/certificate_status.h"
+#include "core/control/https/certificate_store.h"
+#include "core/control/https/order_policy.h"
+#include "core/pki/armor.h"
+#include "core/pki/x509.h"
+#include "core/wire/config_rules.h"
+#include "core/wire/frame.h"
+#include "core/wire/ingress_names.h"
+#include "lib/base/ascii.h"
+#include "lib/base/name_syntax.h"
+
+#include <string.h>
+
+#define SCHEME "https://"
+
+struct call {
+    struct context *c;
+    struct turn *t;
+    const struct incoming *in;
+    struct certificates all;
+    struct arena mem;
+};
+
+/* ---- questions ---- */
+
+static void list(struct call *x)
+{
+    const char *obstacle = certificate_status_obstacle(x->c, x->t->state, &x->all);
+    struct certificate_info *infos = arena_array(&x->mem, x->all.n, sizeof(*infos));
+    struct certificate_list answer = {.certificates = infos};
+    struct buf out = {0};
+
+    for (uint32_t i = 0; i < x->all.n && i < CERTIFICATE_LIST_CERTIFICATES_MAX_ITEMS; i++)
+        infos[answer.certificates_n++] =
+            certificate_status(x->c, x->t, &x->all, &x->all.items[i], obstacle, &x->mem);
+    certificate_list_encode(&out, &answer);
+    reply_send(x->t, x->in, WIRE_CERTIFICATE_LIST, &out);
+    buf_deinit(&out);
+}
+
+static void show_settings(struct call *x)
+{
+    const struct https_settings *s = &x->all.settings;
+    struct buf out = {0};
+
+    https_info_encode(&out, &(struct https_info){.enabled = s->account != 0,
+                                                 .email = s->email,
+                                                 .directory = s->directory,
+                                                 .provider = s->dns.provider,
+                                                 .zones = s->dns.zones,
+                                                 .zones_n = s->dns.zones_n});
+    reply_send(x->t, x->in, WIRE_HTTPS_INFO, &out);
+    buf_deinit(&out);
+}
+
+void https_explain(struct lines *l, const struct context *c, const struct turn *t,
+                   const struct service *s)
+{
+    const struct service_spec *spec = service_spec(&c->catalog, s);
+
+    if (!spec || !spec->mesh.host.len)
+        return;
+    struct certificates all = certificates_list(&c->catalog, t->state, &l->mem);
+    const char *obstacle = certificate_status_obstacle(c, t->state, &all);
+
+    for (uint32_t i = 0; i < ingress_names_count(&spec->mesh); i++) {
+        struct ulid id = certificate_id(ingress_route_of(spec, i, &l->mem).name);
+        const struct site_certificate *cert = certificates_find(&all, &id);
+
+        if (!cert || ingress_claims_winner(&c->catalog, s, i))
+            continue;
+        struct certificate_info info = certificate_status(c, t, &all, cert, obstacle, &l->mem);
+
+        if (info.message.len || !info.expires_ms)
+            lines_add(l, "HTTPS for " BYTES_FMT " is " BYTES_FMT "%s" BYTES_FMT,
+                      BYTES_ARG(info.name), BYTES_ARG(info.state), info.message.len ? ": " : "",
+                      BYTES_ARG(info.message));
+    }
+}
+
+/* ---- changes ---- */
+
+static void refuse(struct call *x, const char *why)
+{
+    turn_fail(x->t, x->in, FAIL_CODE_REJECTED, "%s", why);
+}
+
+static void answer(struct call *x, int written, const char *text)
+{
+    struct buf out = {0};
+
+    done_encode(&out, &(struct done){.text = bytes_str(text)});
+    if (written != 0)
+        turn_fail(x->t, x->in, FAIL_CODE_NOT_READY,
+                  "this host cannot store the change now; try again");
+    else
+        turn_reply(x->t, x->in, WIRE_DONE, buf_bytes(&out), state_unstored(x->t->state));
+    buf_deinit(&out);
+}
+
+static int store_settings(struct call *x)
+{
+    struct buf value = {0};
+
+    https_settings_encode(&value, &x->all.settings);
+    int r = context_put(x->c, x->t, TABLE_ID_CLUSTER, bytes_str(HTTPS_KEY), buf_bytes(&value),
+                        /* major= */ 0);
+
+    buf_deinit(&value);
+    return r;
+}
+
+/* How many bytes at its start are letters, digits or `signs`. */
+static size_t span(struct bytes text, const char *signs)
+{
+    size_t n = 0;
+
+    for (; n < text.len; n++) {
+        uint8_t c = text.data[n];
+
+        if (!ascii_is_alnum(c) && !(c && strchr(signs, c)))
+            break;
+    }
+    return n;
+}
+
+static struct bytes after(struct bytes text, size_t n)
+{
+    return bytes_of(text.data + n, text.len - n);
+}
+
+/* lego uses the address and the host of the URL as names of directories. */
+static bool is_email(struct bytes text)
+{
+    size_t at = span(text, ".+-_");
+
+    return span(text, "") && at + 1 < text.len && text.data[at] == '@' &&
+           span(after(text, at + 1), ".-") == text.len - at - 1 &&
+           ingress_name_parent(after(text, at + 1)).len;
+}
+
+static bool is_directory(struct bytes url)
+{
+    if (!bytes_starts(url, bytes_str(SCHEME)))
+        return false;
+    struct bytes rest = after(url, strlen(SCHEME));
+    size_t host = span(rest, ".-:[]");
+
+    return span(rest, "[") && host < rest.len && config_rules_is_path(after(rest, host));
+}
+
+static bool is_ca_bundle(struct bytes text)
+{
+    struct buf der = {0};
+    bool valid = armor_read(&der, X509_LABEL, text) == 0;
+
+    buf_deinit(&der);
+    return valid;
+}
+
+static void enable(struct call *x, const struct enable_https *r)
+{
+    struct https_settings *s = &x->all.settings;
+
+    s->email = r->email;
+    s->directory = r->directory.len ? r->directory : bytes_str(HTTPS_DIRECTORY);
+    s->ca_certificates = r->ca_certificates;
+    if (!s->account)
+        s->account = rng_u64(x->t->rng) | 1;
+    if (!r->accept_terms)
+        refuse(
+            x,
+            r->directory.len
+                ? "the CA issues only under its terms of service: read them, and add --accept-terms"
+                : "Let's Encrypt issues only under its terms: read https://letsencrypt.org/repository/, and add --accept-terms");
+    else if (!is_email(r->email))
+        refuse(x, "the CA needs an e-mail address, such as ops@shop.example");
+    else if (!is_directory(s->directory))
+        refuse(x,
+               "--ca is the URL of an ACME directory, such as https://ca.example/acme/directory");
+    else if (r->ca_certificates.len && !is_ca_bundle(r->ca_certificates))
+        refuse(x, "--ca-cert has no certificate in PEM: give the CA's root certificate");
+    else
+        answer(x, store_settings(x),
+               "automatic HTTPS is on; `kith certs` shows the certificates as they are issued");
+}
+
+static void disable(struct call *x)
+{
+    const struct site_certificate *account = &x->all.account;
+    int r = 0;
+
+    if (x->all.settings.account) {
+        x->all.settings.account = 0;
+        r = store_settings(x);
+    }
+    if (r == 0 && !ulid_is_zero(&account->row.stored))
+        r = certificate_store_clear(x->t, &account->id, account->row);
+    answer(x, r,
+           "automatic HTTPS is off; certificates that were ordered are served until they expire");
+}
+
+static const char *check_variables(struct call *x, const struct pair *pairs, uint32_t n,
+                                   bool secrets)
+{
+    for (uint32_t i = 0; i < n; i++) {
+        if (!label_is_variable(pairs[i].key))
+            return arena_printf(
+                &x->mem,
+                "\"" BYTES_FMT
+                "\" is not the name of a variable: `lego dnshelp -c PROVIDER` lists them",
+                BYTES_ARG(pairs[i].key));
+        if (secrets &&
+            (!label_ok(pairs[i].value) || !state_get(x->t->state, TABLE_ID_SECRET, pairs[i].value)))
+            return arena_printf(
+                &x->mem,
+                "the secret for " BYTES_FMT
+                " does not exist: create it with `kith secret set NAME`, and give its name",
+                BYTES_ARG(pairs[i].key));
+    }
+    return NULL;
+}
+
+static const char *check_dns(struct call *x, const struct https_dns *dns)
+{
+    if (!dns->provider.len)
+        return wire_is_zero(&https_dns_struct, dns) ? NULL
+                                                    : "the provider `none` takes no other settings";
+    if (!span(dns->provider, "") || span(dns->provider, "-") != dns->provider.len ||
+        bytes_equal_str(dns->provider, "manual"))
+        return "the provider is one that `lego dnshelp` lists, except manual";
+    for (uint32_t i = 0; i < dns->zones_n; i++) {
+        if (!config_rules_is_host(dns->zones[i]) || ingress_name_is_wildcard(dns->zones[i]))
+            return "--zone is a domain, such as shop.example";
+    }
+    for (uint32_t i = 0; i < dns->resolvers_n; i++) {
+        if (!span(dns->resolvers[i], "[") ||
+            span(dns->resolvers[i], ".-:[]") != dns->resolvers[i].len)
+            return "--resolver is an address and a port, such as 192.0.2.53:53";
+    }
+    const char *why = check_variables(x, dns->variables, dns->variables_n, /* secrets= */ false);
+
+    return why ? why : check_variables(x, dns->secrets, dns->secrets_n, /* secrets= */ true);
+}
+
+static void put_dns(struct call *x, const struct https_dns *dns)
+{
+    struct bytes *zones = arena_array(&x->mem, dns->zones_n, sizeof(*zones));
+    const char *why = check_dns(x, dns);
+
+    for (uint32_t i = 0; i < dns->zones_n; i++)
+        zones[i] = ingress_name_normal(dns->zones[i], &x->mem);
+    x->all.settings.dns = *dns;
+    x->all.settings.dns.zones = zones;
+    if (why)
+        refuse(x, why);
+    else
+        answer(
+            x, store_settings(x),
+            "the DNS settings are stored; `kith certs retry` applies them to names that are failing");
+}
+
+static void retry_one(struct call *x, struct bytes name, bool force)
+{
+    struct ulid id = certificate_id(ingress_name_normal(name, &x->mem));
+    struct site_certificate *cert = certificates_find(&x->all, &id);
+
+    if (!cert || !cert->service) {
+        turn_fail(x->t, x->in, FAIL_CODE_NOT_FOUND,
+                  "no service has the ingress name " BYTES_FMT ": `kith certs` lists the names",
+                  BYTES_ARG(name));
+        return;
+    }
+    const char *why = order_policy_retry(cert, force, x->t->wall_us / KITH_MS, &x->mem);
+
+    if (why)
+        refuse(x, arena_printf(&x->mem, BYTES_FMT ": %s", BYTES_ARG(cert->name), why));
+    else
+        answer(x, certificate_store_put(x->t, &id, cert->row),
+               "it is being retried; `kith certs` shows the result");
+}
+
+static void retry_failing(struct call *x)
+{
+    int64_t now_ms = x->t->wall_us / KITH_MS;
+    unsigned tried = 0, waiting = 0;
+    int r = 0;
+
+    for (struct site_certificate *cert = x->all.items; r == 0 && cert < x->all.items + x->all.n;
+         cert++) {
+        if (!certificate_status_is_failing(cert, now_ms) &&
+            !(certificate_is_ordered(cert) && cert->row.problem.len))
+            continue;
+        if (order_policy_retry(cert, /* force= */ false, now_ms, &x->mem)) {
+            waiting++;
+            continue;
+        }
+        r = certificate_store_put(x->t, &cert->id, cert->row);
+        tried++;
+    }
+    const char *rest =
+        waiting ? arena_printf(&x->mem, "; %u must wait, and `kith certs retry NAME` shows why",
+                               waiting)
+                : "";
+
+    answer(x, r, arena_printf(&x->mem, "failing names that are being retried: %u%s", tried, rest));
+}
+
+static void retry(struct call *x, const struct retry_certificates *r)
+{
+    if (r->name.len)
+        retry_one(x, r->name, r->force);
+    else if (r->force)
+        refuse(x, "--force needs a name, because it counts against the CA's limits");
+    else
+        retry_failing(x);
+}
+
+static void dispatch(struct call *x, uint32_t kind, const void *request)
+{
+    if (kind == WIRE_GET_CERTIFICATES)
+        list(x);
+    else if (kind == WIRE_GET_HTTPS)
+        show_settings(x);
+    else if (members_feature(x->c->catalog.members) < FEATURE_HTTPS)
+        refuse(x, "some hosts run a version without automatic HTTPS: upgrade them first");
+    else if (kind == WIRE_ENABLE_HTTPS)
+        enable(x, request);
+    else if (kind == WIRE_DISABLE_HTTPS)
+        disable(x);
+    else if (kind == WIRE_PUT_HTTPS_DNS)
+        put_dns(x, &((const struct put_https_dns *)request)->dns);
+    else
+        retry(x, request);
+}
+
+void https_answer(struct context *c, struct turn *t, const struct incoming *in)
+{
+    struct call x = {.c = c, .t = t, .in = in};
+    const struct wire_struct *type = frame_kind(in->envelope->kind)->type;
+    void *request = arena_alloc(&x.mem, type->size);
+    struct wire_error err;
+
+    x.all = certificates_list(&c->catalog, t->state, &x.mem);
+    if (wire_decode(request, type, in->payload, &x.mem, &err))
+        reply_bad(t, in, &err);
+    else
+        dispatch(&x, in->envelope->kind, request);
+    arena_deinit(&x.mem);
+}

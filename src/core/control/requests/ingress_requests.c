@@ -1,0 +1,177 @@
+#include "core/control/requests/ingress_requests.h"
+
+#include "core/control/common/reply.h"
+#include "core/control/endpoints/ingress.h"
+#include "lib/base/ipaddr.h"
+
+#include <string.h>
+
+static struct ingress_info describe(const struct context *c, const struct state *state,
+                                    struct arena *mem)
+{
+    const struct members *members = c->catalog.members;
+    struct ingress_settings s = ingress_effective(state, mem);
+    struct bytes *selected = arena_array(mem, members_count(members), sizeof(*selected));
+    struct bytes *problems = arena_array(mem, INGRESS_INFO_PROBLEMS_MAX_ITEMS, sizeof(*problems));
+    struct ingress_info info = {.hosts = s.hosts,
+                                .hosts_n = s.hosts_n,
+                                .http_port = s.http_port,
+                                .https_port = s.https_port,
+                                .trusted_proxies = s.trusted_proxies,
+                                .trusted_proxies_n = s.trusted_proxies_n,
+                                .selected = selected,
+                                .problems = problems};
+
+    for (const struct member *m = members_first(members); m; m = members_next(members, m)) {
+        if (m->state != MEMBER_STATE_ALIVE || !m->row)
+            continue;
+        struct bytes problem = ingress_problem(state, m, mem);
+
+        if (ingress_selects(&s, m) && info.selected_n < INGRESS_INFO_SELECTED_MAX_ITEMS)
+            selected[info.selected_n++] = m->row->name;
+        if (problem.len && info.problems_n < INGRESS_INFO_PROBLEMS_MAX_ITEMS)
+            problems[info.problems_n++] = bytes_str(arena_printf(
+                mem, "host " BYTES_FMT " " BYTES_FMT, BYTES_ARG(m->row->name), BYTES_ARG(problem)));
+    }
+    return info;
+}
+
+void ingress_answer_get(const struct context *c, struct turn *t, const struct incoming *in)
+{
+    struct arena mem = {0};
+    struct ingress_info info = describe(c, t->state, &mem);
+    struct buf out = {0};
+
+    ingress_info_encode(&out, &info);
+    reply_send(t, in, WIRE_INGRESS_INFO, &out);
+    buf_deinit(&out);
+    arena_deinit(&mem);
+}
+
+void ingress_explain(struct lines *l, const struct context *c, const struct state *state,
+                     const struct service_spec *spec)
+{
+    if (!spec || !spec->mesh.host.len)
+        return;
+    struct ingress_info info = describe(c, state, &l->mem);
+
+    if (!info.selected_n)
+        lines_add(l,
+                  "only hosts that were started with --ingress accept requests for " BYTES_FMT
+                  "; `kith ingress set --hosts all` selects every host",
+                  BYTES_ARG(spec->mesh.host));
+    for (uint32_t i = 0; i < info.problems_n; i++)
+        lines_add(l, "the ingress of " BYTES_FMT, BYTES_ARG(info.problems[i]));
+}
+
+/* ---- changes ---- */
+
+static bool is_host_name(const struct members *members, struct bytes name)
+{
+    for (const struct member *m = members_first(members); m; m = members_next(members, m)) {
+        if (m->row && !m->forgotten && bytes_equal(m->row->name, name))
+            return true;
+    }
+    return false;
+}
+
+/* NULL: it is valid. A misspelled name would close the ports everywhere, so the host has to exist. */
+static const char *check_selector(const struct context *c, struct bytes text, bool alone,
+                                  struct arena *mem)
+{
+    const uint8_t *equals = text.len ? memchr(text.data, '=', text.len) : NULL;
+
+    if (bytes_equal_str(text, INGRESS_ALL) || bytes_equal_str(text, INGRESS_NONE))
+        return alone ? NULL : "`all` and `none` cannot be combined with other hosts";
+    if (equals ? equals > text.data && equals + 1 < text.data + text.len
+               : is_host_name(c->catalog.members, text))
+        return NULL;
+    return arena_printf(mem,
+                        "there is no host \"" BYTES_FMT
+                        "\": give all, none, names from `kith members`, or TAG=VALUE",
+                        BYTES_ARG(text));
+}
+
+/* Applies the request to *s. NULL, or why it is refused. */
+static const char *change(struct ingress_settings *s, const struct put_ingress *r,
+                          const struct context *c, const struct ingress_settings *now,
+                          struct arena *mem)
+{
+    bool clears = r->trusted_proxies_n == 1 && bytes_equal_str(r->trusted_proxies[0], INGRESS_NONE);
+    const char *why = NULL;
+
+    if (members_feature(c->catalog.members) < FEATURE_INGRESS)
+        return "some hosts run a version without ingress settings: upgrade them first";
+    if ((r->http_port ? r->http_port : now->http_port) ==
+        (r->https_port ? r->https_port : now->https_port))
+        return "HTTP and HTTPS need different ports";
+    for (uint32_t i = 0; i < r->hosts_n && !why; i++)
+        why = check_selector(c, r->hosts[i], r->hosts_n == 1, mem);
+    for (uint32_t i = 0; i < r->trusted_proxies_n && !clears && !why; i++) {
+        if (!ipaddr_is_range(r->trusted_proxies[i]))
+            why = arena_printf(mem,
+                               "the proxy \"" BYTES_FMT
+                               "\" is not an IP address or a range such as 10.0.0.0/8",
+                               BYTES_ARG(r->trusted_proxies[i]));
+    }
+    if (r->hosts_n) {
+        s->hosts = r->hosts;
+        s->hosts_n = r->hosts_n;
+    }
+    if (r->trusted_proxies_n) {
+        s->trusted_proxies = r->trusted_proxies;
+        s->trusted_proxies_n = clears ? 0 : r->trusted_proxies_n;
+    }
+    s->http_port = r->http_port ? r->http_port : s->http_port;
+    s->https_port = r->https_port ? r->https_port : s->https_port;
+    return why;
+}
+
+static void confirm(struct context *c, struct turn *t, const struct incoming *in,
+                    const struct ack *ack, struct arena *mem)
+{
+    struct confirm_rows rows = {0};
+    struct buf out = {0};
+    const char *text = arena_printf(
+        mem, "the ingress settings are stored; they select %u of %zu live hosts",
+        (unsigned)describe(c, t->state, mem).selected_n, members_alive(c->catalog.members));
+
+    done_encode(&out, &(struct done){.text = bytes_str(text)});
+    if (ack->kind != ACK_KIND_HERE)
+        confirm_unpushed(&rows, t);
+    confirm_answer(c, t, in, ack, &rows, WIRE_DONE, buf_bytes(&out));
+    confirm_rows_deinit(&rows);
+    buf_deinit(&out);
+}
+
+static void put(struct context *c, struct turn *t, const struct incoming *in,
+                const struct put_ingress *request, struct arena *mem)
+{
+    struct ingress_settings s = ingress_stored(t->state, mem),
+                            now = ingress_effective(t->state, mem);
+    const char *why = change(&s, request, c, &now, mem);
+    struct buf value = {0};
+
+    ingress_settings_encode(&value, &s);
+    if (why)
+        turn_fail(t, in, FAIL_CODE_REJECTED, "%s", why);
+    else if (context_put(c, t, TABLE_ID_CLUSTER, bytes_str(INGRESS_KEY), buf_bytes(&value),
+                         /* major= */ 0))
+        turn_fail(t, in, FAIL_CODE_NOT_READY, "this host cannot store the settings now; try again");
+    else
+        confirm(c, t, in, &request->ack, mem);
+    buf_deinit(&value);
+}
+
+void ingress_answer_put(struct context *c, struct turn *t, const struct incoming *in)
+{
+    struct arena mem = {0};
+    struct put_ingress request;
+    struct wire_error err;
+
+    if (put_ingress_decode(&request, in->payload, &mem, &err))
+        reply_bad(t, in, &err);
+    else
+        put(c, t, in, &request, &mem);
+    arena_deinit(&mem);
+}

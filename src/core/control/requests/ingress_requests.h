@@ -1,0 +1,13 @@
+#ifndef KITH_CONTROL_INGRESS_REQUESTS_H
+#define KITH_CONTROL_INGRESS_REQUESTS_H
+/* The requests about the ingress settings (endpoints/ingress.h), and the ingress in `kith why`. */
+#include "core/control/requests/lines.h"
+
+void ingress_answer_get(const struct context *c, struct turn *t, const struct incoming *in);
+void ingress_answer_put(struct context *c, struct turn *t, const struct incoming *in);
+
+/* Nothing for a service without an ingress name, or NULL. */
+void ingress_explain(struct lines *l, const struct context *c, const struct state *state,
+                     const struct service_spec *spec);
+
+#endif

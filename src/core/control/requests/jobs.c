@@ -1,0 +1,291 @@
+#include "core/control/requests/jobs.h"
+
+#include "core/control/common/context.h"
+#include "core/control/common/reply.h"
+#include "core/control/placement/runs.h"
+#include "core/control/requests/lines.h"
+#include "lib/calendar/civil.h"
+
+#include <stdlib.h>
+
+static struct job_info about(struct context *c, struct turn *t, const struct service *s)
+{
+    return (struct job_info){.service = s->row.name,
+                             .job = service_spec(&c->catalog, s)->job,
+                             .desired = s->row.desired,
+                             .next_ms = runs_next_ms(c, t, s)};
+}
+
+static void add_run(const struct context *c, const struct instance *i, struct arena *mem,
+                    struct job_info *ret)
+{
+    const struct instance_row *says = instance_says(i, mem);
+    const struct ulid *node = instance_node(i);
+
+    ret->id = *instance_id(i);
+    ret->node = *node;
+    ret->node_name = node_name(&c->catalog, node);
+    ret->run_ms = says->run_ms;
+    ret->started_ms = says->started_ms;
+    ret->ended_ms = says->ended_ms;
+    ret->state = says->state;
+    ret->exit_status = says->exit_status;
+    ret->reason = says->reason;
+    ret->lost = !says->done && instance_state_runs(says->state) && !node_lives(&c->catalog, node) &&
+                !node_restarts(&c->catalog, node);
+}
+
+/* It was on a host that did not get it. */
+static bool is_run(const struct instance *i)
+{
+    struct arena mem = {0};
+    const struct instance_row *says = instance_says(i, &mem);
+    bool is = says->run_ms && (says->started_ms || says->state == INSTANCE_STATE_PENDING);
+
+    arena_deinit(&mem);
+    return is;
+}
+
+static int newest_first(const void *a, const void *b)
+{
+    const struct job_info *x = a, *y = b;
+
+    if (x->run_ms != y->run_ms)
+        return x->run_ms > y->run_ms ? -1 : 1;
+    return -ulid_compare(&x->node, &y->node);
+}
+
+/* Of one job, the newest first; one without a run stands for a job that has none. */
+static uint32_t list_runs(struct context *c, struct turn *t, const struct service *s,
+                          struct arena *mem, struct job_info **ret)
+{
+    struct job_info base = about(c, t, s);
+    struct job_info *items = arena_array(mem, s->instances.count + 1, sizeof(*items));
+    struct instance *i;
+    uint32_t n = 0;
+
+    INSTANCES_FOREACH (i, service_instances(s)) {
+        if (!is_run(i))
+            continue;
+        items[n] = base;
+        add_run(c, i, mem, &items[n++]);
+    }
+    if (n)
+        qsort(items, n, sizeof(*items), newest_first);
+    else
+        items[n++] = base;
+    *ret = items;
+    return n;
+}
+
+struct job_metrics jobs_metrics(struct context *c, struct turn *t, const struct service *s)
+{
+    struct arena mem = {0};
+    struct job_info *runs;
+    uint32_t n = list_runs(c, t, s, &mem, &runs);
+    struct job_metrics ret = {.service = s->row.name, .next_ms = runs[0].next_ms};
+
+    for (const struct job_info *run = runs; run < runs + n && !ulid_is_zero(&run->id); run++) {
+        bool over = run->lost || run->ended_ms;
+        bool succeeded = !run->lost && run->ended_ms && run->exit_status == 0;
+
+        ret.active += !over;
+        if (succeeded && !ret.succeeded_ms)
+            ret.succeeded_ms = run->ended_ms;
+        if (!over || ret.finished)
+            continue;
+        ret.finished = true;
+        ret.failed = !succeeded;
+        if (run->started_ms && run->ended_ms > run->started_ms)
+            ret.duration_ms = (uint64_t)(run->ended_ms - run->started_ms);
+    }
+    arena_deinit(&mem);
+    return ret;
+}
+
+/* ---- in words ---- */
+
+static const char *clock_text(int64_t ms, struct arena *mem)
+{
+    struct buf out = {0};
+
+    civil_print(&out, ms);
+    const char *ret = arena_str(mem, buf_bytes(&out));
+
+    buf_deinit(&out);
+    return ret;
+}
+
+static void explain_run(struct lines *l, const struct job_info *run, struct arena *mem)
+{
+    const char *at = clock_text(run->run_ms, mem);
+
+    if (run->lost)
+        lines_add(l, "its last run, of %s, was lost with its host, " BYTES_FMT, at,
+                  BYTES_ARG(run->node_name));
+    else if (run->ended_ms)
+        lines_add(l, "its last run, of %s on " BYTES_FMT ", %s: " BYTES_FMT, at,
+                  BYTES_ARG(run->node_name), run->exit_status == 0 ? "succeeded" : "failed",
+                  BYTES_ARG(run->reason));
+    else
+        lines_add(l, "its run of %s on " BYTES_FMT " has not finished: " BYTES_FMT, at,
+                  BYTES_ARG(run->node_name), BYTES_ARG(run->reason));
+}
+
+/* Why it has no next time, which one of cron has unless its zone is not known. */
+static void explain_no_time(struct lines *l, struct context *c, struct turn *t,
+                            const struct job_info *job)
+{
+    struct bytes zone = job->job.zone;
+    const struct tz *tz;
+
+    switch (zones_get(&c->zones, t, zone, &tz)) {
+    case ZONES_NONE:
+        lines_add(l,
+                  "no run is scheduled: this host has no time zone " BYTES_FMT
+                  " (install tzdata, and use a name such as Europe/Berlin)",
+                  BYTES_ARG(zone));
+        break;
+    case ZONES_ASKED:
+        lines_add(l, "its next run is not known yet: the time zone " BYTES_FMT " is being loaded",
+                  BYTES_ARG(zone));
+        break;
+    case ZONES_KNOWN:
+        lines_add(l, "no run is scheduled: `kith run " BYTES_FMT "` runs it",
+                  BYTES_ARG(job->service));
+        break;
+    }
+}
+
+void jobs_explain(struct lines *l, struct context *c, struct turn *t, const struct service *s)
+{
+    struct arena mem = {0};
+    struct job_info *runs;
+    struct ulid holder;
+
+    (void)list_runs(c, t, s, &mem, &runs);
+    if (ulid_is_zero(&runs[0].id))
+        lines_add(l, "it has not run yet");
+    else
+        explain_run(l, &runs[0], &mem);
+    if (runs_wait_for_data(&c->catalog, s, &holder))
+        lines_add(l,
+                  "no run can start: its data is on " BYTES_FMT
+                  ", which is down; `kith move " BYTES_FMT " --empty` continues without the data",
+                  BYTES_ARG(node_called(&c->catalog, &holder)), BYTES_ARG(s->row.name));
+    else if (s->row.desired != DESIRED_RUNNING)
+        lines_add(l, "no run starts while it is stopped");
+    else if (runs[0].next_ms)
+        lines_add(l, "its next run is at %s", clock_text(runs[0].next_ms, &mem));
+    else
+        explain_no_time(l, c, t, &runs[0]);
+    arena_deinit(&mem);
+}
+
+/* ---- lists ---- */
+
+static struct job_list list_all(struct context *c, struct turn *t, struct arena *mem)
+{
+    struct job_info *items, *runs;
+    struct job_list ret = {0};
+    const struct content *n;
+    size_t count = 0;
+
+    NAMES_FOREACH(n, &c->catalog)
+    count++;
+    items = arena_array(mem, count, sizeof(*items));
+    NAMES_FOREACH(n, &c->catalog)
+    {
+        const struct service *s = catalog_named(&c->catalog, content_key(n));
+
+        if (s && s->job && ret.jobs_n < JOB_LIST_JOBS_MAX_ITEMS && list_runs(c, t, s, mem, &runs))
+            items[ret.jobs_n++] = runs[0];
+    }
+    ret.jobs = items;
+    return ret;
+}
+
+/* NULL: it is none, which the client was told. */
+static struct service *find(struct context *c, struct turn *t, const struct incoming *in,
+                            struct bytes name)
+{
+    struct service *s = catalog_find(&c->catalog, name);
+
+    if (!s)
+        turn_fail(t, in, FAIL_CODE_NOT_FOUND, "there is no service " BYTES_FMT, BYTES_ARG(name));
+    else if (!s->job)
+        turn_fail(
+            t, in, FAIL_CODE_REJECTED,
+            BYTES_FMT
+            " is not a job (`job: manual` in its file makes it one); `kith run SERVICE -- COMMAND` runs a one-off command for a service",
+            BYTES_ARG(name));
+    return s && s->job ? s : NULL;
+}
+
+void jobs_answer(struct context *c, struct turn *t, const struct incoming *in)
+{
+    struct get_jobs request;
+    struct arena mem = {0};
+    struct buf out = {0};
+    struct wire_error err;
+    struct job_info *runs;
+    struct job_list answer = {0};
+
+    if (get_jobs_decode(&request, in->payload, &mem, &err)) {
+        reply_bad(t, in, &err);
+    } else if (!request.service.len) {
+        answer = list_all(c, t, &mem);
+        job_list_encode(&out, &answer);
+        reply_send(t, in, WIRE_JOB_LIST, &out);
+    } else {
+        const struct service *s = find(c, t, in, request.service);
+
+        if (s) {
+            answer.jobs_n = list_runs(c, t, s, &mem, &runs);
+            answer.jobs = runs;
+            job_list_encode(&out, &answer);
+            reply_send(t, in, WIRE_JOB_LIST, &out);
+        }
+    }
+    buf_deinit(&out);
+    arena_deinit(&mem);
+}
+
+static void begin(struct place *place, struct context *c, struct turn *t, const struct incoming *in,
+                  struct service *s)
+{
+    struct job_begun answer = {.service = s->row.name};
+    struct buf out = {0};
+
+    if (!service_active(&c->catalog, s)) {
+        turn_fail(t, in, FAIL_CODE_REJECTED, BYTES_FMT " is stopped: `kith start` it first",
+                  BYTES_ARG(s->row.name));
+        return;
+    }
+    const char *why = runs_start(place, c, t, s, &answer.id);
+
+    if (why) {
+        turn_fail(t, in, FAIL_CODE_BUSY, "%s", why);
+        return;
+    }
+    job_begun_encode(&out, &answer);
+    turn_reply(t, in, WIRE_JOB_BEGUN, buf_bytes(&out), state_unstored(t->state));
+    buf_deinit(&out);
+}
+
+void jobs_run(struct place *place, struct context *c, struct turn *t, const struct incoming *in)
+{
+    struct run_job request;
+    struct arena mem = {0};
+    struct wire_error err;
+
+    if (run_job_decode(&request, in->payload, &mem, &err)) {
+        reply_bad(t, in, &err);
+    } else {
+        struct service *s = find(c, t, in, request.service);
+
+        if (s)
+            begin(place, c, t, in, s);
+    }
+    arena_deinit(&mem);
+}

@@ -1,0 +1,23 @@
+#ifndef KITH_CONTROL_JOBS_H
+#define KITH_CONTROL_JOBS_H
+/*
+ * Requests about jobs: get_jobs lists them with their runs, as the hosts of the runs report them, and run_job starts a
+ * run immediately.
+ */
+#include "core/state/turn.h"
+#include "core/wire/gen/metrics.h"
+
+struct context;
+struct lines;
+struct place;
+struct service;
+
+void jobs_answer(struct context *c, struct turn *t, const struct incoming *in);
+/* How its last run went, and when the next one is due, as lines of `why`. */
+void jobs_explain(struct lines *l, struct context *c, struct turn *t, const struct service *s);
+void jobs_run(struct place *place, struct context *c, struct turn *t, const struct incoming *in);
+
+/* Without its stack. */
+struct job_metrics jobs_metrics(struct context *c, struct turn *t, const struct service *s);
+
+#endif

@@ -1,0 +1,115 @@
+#include "core/control/requests/logs.h"
+
+#include "core/control/catalog/service_status.h"
+#include "core/control/common/context.h"
+
+#include <string.h>
+
+struct bytes logs_service_name(const struct catalog *c, struct bytes name)
+{
+    const struct service *s = catalog_meant(c, name);
+
+    return s ? s->row.name : name;
+}
+
+struct bytes logs_owner(const struct context *c, const struct ulid *instance,
+                        const struct ulid *service_id, struct bytes stored_name)
+{
+    const struct instance *i = catalog_instance(&c->catalog, &c->self, instance);
+    const struct service *s = i && i->service ? i->service : catalog_get(&c->catalog, service_id);
+
+    return s && s->known ? s->row.name : stored_name;
+}
+
+static void read_here(struct reads *r, struct context *c, struct turn *t, struct read_wait *w,
+                      const struct get_logs *request)
+{
+    uint32_t tail = request->tail_bytes ? request->tail_bytes : LOGS_TAIL;
+    struct effect_read_log read = {
+        .request = w->number,
+        .instance = w->instance,
+        .offset = request->offset,
+        .since_ms = request->since_ms,
+        .timestamps = request->timestamps,
+        .tail_bytes = request->query || tail < LOGS_READ_MAX ? tail : LOGS_READ_MAX,
+        .has_query = request->query != NULL};
+
+    if (request->query)
+        read.query = *request->query;
+    if (reads_add(r, c, t, w))
+        effects_add(t->out, &(struct effect){.kind = EFFECT_READ_LOG, .read_log = read});
+}
+
+/* As reads_is_here(), for a request that names the host. */
+static bool is_named_host(struct reads *r, struct context *c, struct turn *t,
+                          const struct incoming *in, struct read_wait *w,
+                          const struct get_logs *request)
+{
+    if (ulid_parse(&w->instance, request->instance) != 0) {
+        reads_fail(t, w, FAIL_CODE_BAD_REQUEST, "with a host, the instance must be a complete id");
+        return false;
+    }
+    if (!reads_is_this_host(r, c, t, in, w, &request->node, WIRE_GET_LOGS))
+        return false;
+    if (request->service.len)
+        memcpy(w->service, request->service.data, request->service.len);
+    return true;
+}
+
+void logs_get(struct reads *r, struct context *c, struct turn *t, const struct incoming *in,
+              bool forwarded)
+{
+    struct read_wait w = reads_begin(r, in, forwarded);
+    struct get_logs request;
+    struct arena mem = {0};
+    struct wire_error err;
+
+    if (get_logs_decode(&request, in->payload, &mem, &err))
+        reads_fail(t, &w, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
+    else if (ulid_is_zero(&request.node)
+                 ? reads_is_here(r, c, t, in, &w, request.instance, WIRE_GET_LOGS)
+                 : is_named_host(r, c, t, in, &w, &request))
+        read_here(r, c, t, &w, &request);
+    arena_deinit(&mem);
+}
+
+/* It waits for its start, or is just being started: it has printed nothing yet. */
+static bool is_to_start(const struct context *c, const struct ulid *id)
+{
+    const struct instance *i = catalog_instance(&c->catalog, &c->self, id);
+
+    return i && (i->state == INSTANCE_STATE_PENDING || i->state == INSTANCE_STATE_STARTING);
+}
+
+void logs_read(struct reads *r, struct context *c, struct turn *t, const struct event_log_read *e)
+{
+    static const struct log_page empty = {0};
+    struct buf out = {0};
+    struct read_wait w;
+
+    if (!reads_take(r, e->request, &w))
+        return;
+    struct logs answer = {
+        .instance = w.instance,
+        .offset = e->offset,
+        .next = e->next,
+        .timestamps = e->timestamps,
+        .page = e->has_page ? &e->page : NULL,
+        .data = bytes_of(e->data.data, e->data.len < LOGS_READ_MAX ? e->data.len : LOGS_READ_MAX)};
+
+    if (w.service[0] &&
+        !bytes_equal(logs_service_name(&c->catalog, bytes_str(w.service)),
+                     logs_owner(c, &w.instance, &e->source.service_id, e->source.service))) {
+        reads_fail(t, &w, FAIL_CODE_NOT_FOUND, "this host has no output of that instance");
+    } else if (e->bad_query) {
+        reads_fail(t, &w, FAIL_CODE_BAD_REQUEST, BYTES_FMT, BYTES_ARG(e->why));
+    } else if (e->why.len && !is_to_start(c, &w.instance)) {
+        reads_fail(t, &w, FAIL_CODE_NOT_FOUND, BYTES_FMT, BYTES_ARG(e->why));
+    } else {
+        if (e->why.len)
+            answer = (struct logs){.instance = w.instance, .page = &empty};
+        logs_encode(&out, &answer);
+        reads_reply(t, &w, WIRE_LOGS, buf_bytes(&out));
+    }
+    buf_deinit(&out);
+}

@@ -1,0 +1,301 @@
+#include "core/control/requests/mesh_report.h"
+
+#include "core/control/catalog/service_status.h"
+#include "core/control/endpoints/mesh_canaries.h"
+#include "core/control/requests/lines.h"
+#include "core/state/journal.h"
+#include "lib/base/mem.h"
+
+static void forget(struct mesh_counts *c)
+{
+    for (uint32_t i = 0; i < c->n; i++)
+        mem_free((void *)(uintptr_t)c->items[i].service.data);
+}
+
+void mesh_told_deinit(struct mesh_told *m)
+{
+    forget(&m->history);
+    forget(&m->lately);
+    arena_deinit(&m->mem);
+}
+
+static const struct mesh_info *find(const struct mesh_status *in, struct bytes service)
+{
+    for (uint32_t i = 0; i < in->services_n; i++) {
+        if (bytes_equal(in->services[i].service, service))
+            return &in->services[i];
+    }
+    return NULL;
+}
+
+/* Where it begins to fall back, or no longer does. */
+static void note_fallbacks(const struct mesh_status *old, const struct mesh_status *now,
+                           const struct turn *t)
+{
+    for (uint32_t i = 0; i < now->services_n; i++) {
+        const struct mesh_info *m = &now->services[i];
+        const struct mesh_info *was = m->falls_back ? find(old, m->service) : m;
+
+        if (m->falls_back && (!was || !was->falls_back))
+            journal_add(t->journal, t->wall_us / KITH_MS, "falls-back", m->service,
+                        "no endpoint is healthy: its fallback answers on this host");
+    }
+    for (uint32_t i = 0; i < old->services_n; i++) {
+        const struct mesh_info *m = &old->services[i];
+        const struct mesh_info *is = m->falls_back ? find(now, m->service) : m;
+
+        if (m->falls_back && (!is || !is->falls_back))
+            journal_add(t->journal, t->wall_us / KITH_MS, "answers-again", m->service,
+                        "its fallback no longer answers on this host");
+    }
+}
+
+static uint32_t count_limited(const struct mesh_info *info)
+{
+    uint32_t n = 0;
+
+    for (uint32_t i = 0; info && i < info->endpoints_n; i++)
+        n += info->endpoints[i].limit != 0;
+    return n;
+}
+
+static void note_limits(const struct mesh_status *old, const struct mesh_status *now,
+                        const struct turn *t)
+{
+    for (uint32_t i = 0; i < now->services_n; i++) {
+        const struct mesh_info *m = &now->services[i];
+
+        if (count_limited(m) && !count_limited(find(old, m->service)))
+            journal_add(
+                t->journal, t->wall_us / KITH_MS, "sheds-load", m->service,
+                "it is overloaded: this host limits its concurrent requests, and refuses the rest");
+    }
+}
+
+void mesh_told_take(struct mesh_told *m, struct bytes status, const struct turn *t)
+{
+    struct mesh_status old = m->status;
+    struct arena of_old = m->mem;
+    struct wire_error err;
+
+    if (t->now_us - m->said_us > MESH_TOLD_LATELY)
+        m->lately.at_us =
+            t->now_us - MESH_TOLD_LATELY; /* the first call after it is told of at once */
+    m->said_us = t->now_us;
+    m->mem = (struct arena){0};
+    if (mesh_status_decode(&m->status, arena_bytes(&m->mem, status), &m->mem, &err))
+        m->status = (struct mesh_status){0};
+    m->heard = true;
+    note_fallbacks(&old, &m->status, t);
+    note_limits(&old, &m->status, t);
+    arena_deinit(&of_old);
+}
+
+enum mesh_trust_works mesh_told_works(const struct mesh_told *m)
+{
+    if (!m->heard)
+        return MESH_TRUST_UNKNOWN;
+    if (m->status.problem.len)
+        return MESH_TRUST_FAILS;
+    if (m->status.starting)
+        return MESH_TRUST_UNKNOWN;
+    return m->status.entry.len ? MESH_TRUST_SHUT : MESH_TRUST_WORKS;
+}
+
+const struct mesh_info *mesh_told_of(const struct mesh_told *m, const struct context *c,
+                                     const struct service_spec *spec, struct arena *mem)
+{
+    const struct mesh_info *said = spec ? find(&m->status, spec->name) : NULL;
+    struct mesh_info *info;
+    struct buf address = {0};
+
+    if (!spec || spec->mesh.kind == MESH_KIND_NONE)
+        return NULL;
+    info = arena_alloc(mem, sizeof(*info));
+    if (said)
+        *info = *said;
+    else
+        info->problem = bytes_str(
+            "nothing on this host uses it: no running instance here uses ${mesh.NAME}, or lists it in needs or wants");
+    if (m->status.problem.len && !m->status.goes_on)
+        info->problem = m->status.problem;
+    mesh_address_print(&address, mesh_number(c->mesh, spec->name));
+    info->service = spec->name;
+    info->address = arena_bytes(mem, buf_bytes(&address));
+    buf_deinit(&address);
+    return info;
+}
+
+static void explain_trial(struct lines *l, const struct context *c, const struct state *state,
+                          const struct service_spec *spec)
+{
+    const struct service *s = catalog_find(&c->catalog, spec->name);
+    struct trial_row row;
+
+    if (!s || !mesh_canaries_get(state, s, spec, &row, &l->mem)) {
+        for (uint32_t k = 0; k < spec->mesh.traffic_n; k++)
+            lines_add(l, "the canary " BYTES_FMT " gets %g %% of the requests while it is healthy",
+                      BYTES_ARG(spec->mesh.traffic[k].tag), spec->mesh.traffic[k].ppm / 1e4);
+        return;
+    }
+    struct bytes tag = spec->mesh.traffic[0].tag;
+
+    if (row.withdrawn)
+        lines_add(l, "its canary no longer gets requests: " BYTES_FMT " (seen by " BYTES_FMT ")",
+                  BYTES_ARG(row.why), BYTES_ARG(node_name(&c->catalog, &row.node)));
+    else if (row.ppm == MESH_CANARIES_ALL)
+        lines_add(l,
+                  "the canary " BYTES_FMT
+                  " has succeeded and gets all requests: apply it as " BYTES_FMT,
+                  BYTES_ARG(tag), BYTES_ARG(spec->name));
+    else if (row.ppm)
+        lines_add(l, "the canary " BYTES_FMT " is healthy and now gets %u %% of the requests",
+                  BYTES_ARG(tag), (unsigned)(row.ppm / 10000));
+}
+
+void mesh_told_explain(struct lines *l, const struct mesh_told *m, const struct context *c,
+                       const struct state *state, const struct service_spec *spec)
+{
+    const struct mesh_info *info = mesh_told_of(m, c, spec, &l->mem);
+
+    if (!info)
+        return;
+    if (info->problem.len)
+        lines_add(l, "it is unreachable at " BYTES_FMT " on this host: " BYTES_FMT,
+                  BYTES_ARG(info->address), BYTES_ARG(info->problem));
+    else if (m->status.problem.len)
+        lines_add(l, "the mesh of this host keeps its previous configuration: " BYTES_FMT,
+                  BYTES_ARG(m->status.problem));
+    if (m->status.entry.len)
+        lines_add(l, "traffic from other hosts to this host is not encrypted: " BYTES_FMT,
+                  BYTES_ARG(m->status.entry));
+    if (m->status.certificates.len && spec->mesh.host.len)
+        lines_add(
+            l, "%s: " BYTES_FMT,
+            m->status.https
+                ? "the HTTPS ingress on this host keeps its previous certificates until HAProxy reloads its configuration"
+                : "the HTTPS ingress on this host accepts no connections",
+            BYTES_ARG(m->status.certificates));
+    if (count_limited(info))
+        lines_add(
+            l,
+            "it is overloaded: this host limits the concurrent requests to %u of its endpoints, and answers the rest with 503 (shed_load)",
+            (unsigned)count_limited(info));
+    if (info->panic)
+        lines_add(l, "so many of its endpoints fail that the mesh of this host ejects none");
+    if (info->falls_back)
+        lines_add(l,
+                  "its fallback answers on this host, since no endpoint is healthy: %s" BYTES_FMT,
+                  spec->mesh.fallback.len      ? "service "
+                  : spec->mesh.answer.stale_ms ? "a stale response, or its static text"
+                                               : "its static text",
+                  BYTES_ARG(spec->mesh.fallback));
+    explain_trial(l, c, state, spec);
+    for (uint32_t i = 0; i < info->endpoints_n && !info->panic; i++) {
+        const struct mesh_endpoint *e = &info->endpoints[i];
+
+        if (e->out_ms)
+            lines_add(l,
+                      "the mesh of this host ejects " BYTES_FMT
+                      ":%u for another %u s, after errors (ejection %u)",
+                      BYTES_ARG(e->addr), e->port, (unsigned)(e->out_ms / 1000) + 1,
+                      (unsigned)e->outs);
+        else if (!e->weight)
+            lines_add(l,
+                      "the mesh of this host ejects " BYTES_FMT
+                      ":%u for now: its responses take %u ms, much longer than the others",
+                      BYTES_ARG(e->addr), e->port, (unsigned)(e->latency_us / 1000));
+    }
+}
+
+/* ---- for the history ---- */
+
+/* What there was of it then; NULL: there is no room for another one. */
+static struct mesh_count *count_of(struct mesh_counts *c, struct bytes service)
+{
+    uint32_t i = 0;
+
+    while (i < c->n && !bytes_equal(c->items[i].service, service))
+        i++;
+    if (i == MESH_TOLD_SERVICES)
+        return NULL;
+    if (i == c->n)
+        c->items[c->n++] = (struct mesh_count){
+            .service = bytes_of(mem_copy(service.data, service.len), service.len)};
+    return &c->items[i];
+}
+
+static uint32_t tell_service(const struct mesh_info *s, struct mesh_count *c, uint64_t apart_us,
+                             struct metric_value *ret, struct arena *mem)
+{
+    if (s->requests < c->requests) /* another thread counts from 0 */
+        c->requests = c->errors = 0;
+    uint64_t requests = s->requests - c->requests, errors = s->errors - c->errors;
+    const struct {
+        const char *name;
+        uint64_t value;
+        enum figure_unit unit;
+    } all[MESH_TOLD_EACH] = {
+        {"requests", requests * 1000 * 1000000 / apart_us, FIGURE_UNIT_PER_SECOND},
+        {"errors", requests ? errors * 100000 / requests : 0, FIGURE_UNIT_PERCENT},
+        {"latency_p50", s->p50_us ? s->p50_us : METRIC_UNKNOWN, FIGURE_UNIT_MS},
+        {"latency_p95", s->p95_us ? s->p95_us : METRIC_UNKNOWN, FIGURE_UNIT_MS},
+        {"latency_p99", s->p99_us ? s->p99_us : METRIC_UNKNOWN, FIGURE_UNIT_MS},
+    };
+
+    for (unsigned k = 0; k < MESH_TOLD_EACH; k++)
+        ret[k] = (struct metric_value){
+            .series = bytes_str(
+                arena_printf(mem, "service/" BYTES_FMT "/%s", BYTES_ARG(s->service), all[k].name)),
+            .value = all[k].value,
+            .unit = all[k].unit};
+    c->requests = s->requests;
+    c->errors = s->errors;
+    return MESH_TOLD_EACH;
+}
+
+/* With latencies that are known already where the mesh has none for the last seconds. */
+static struct mesh_info with_latency(const struct mesh_info *s, struct mesh_count *c)
+{
+    struct mesh_info ret = *s;
+
+    if (s->p50_us) {
+        c->p50_us = s->p50_us;
+        c->p95_us = s->p95_us;
+    }
+    ret.p50_us = c->p50_us;
+    ret.p95_us = c->p95_us;
+    return ret;
+}
+
+static uint32_t tell(const struct mesh_told *m, struct mesh_counts *since, kith_time now_us,
+                     struct metric_value *ret, struct arena *mem)
+{
+    uint64_t apart_us = now_us > since->at_us ? (uint64_t)(now_us - since->at_us) : 1;
+    uint32_t n = 0;
+
+    for (uint32_t i = 0; i < m->status.services_n; i++) {
+        const struct mesh_info *s = &m->status.services[i];
+        struct mesh_count *c = s->requests ? count_of(since, s->service) : NULL;
+
+        if (!c)
+            continue;
+        const struct mesh_info known = with_latency(s, c);
+
+        n += tell_service(since == &m->lately ? &known : s, c, apart_us, ret + n, mem);
+    }
+    since->at_us = now_us;
+    return n;
+}
+
+uint32_t mesh_told_metrics(struct mesh_told *m, kith_time now_us, struct metric_value *ret,
+                           struct arena *mem)
+{
+    return tell(m, &m->history, now_us, ret, mem);
+}
+
+uint32_t mesh_told_lately(struct mesh_told *m, kith_time now_us, struct metric_value *ret,
+                          struct arena *mem)
+{
+    return now_us - m->lately.at_us < MESH_TOLD_LATELY ? 0 : tell(m, &m->lately, now_us, ret, mem);
+}

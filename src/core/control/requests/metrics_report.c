@@ -1,0 +1,326 @@
+#include "core/control/requests/metrics_report.h"
+
+#include "core/control/catalog/service_status.h"
+#include "core/control/common/reply.h"
+#include "core/control/control_internal.h"
+#include "core/control/https/certificate_status.h"
+#include "core/control/requests/jobs.h"
+#include "core/control/services/bus_series.h"
+#include "core/control/storage/backup_list.h"
+#include "core/control/storage/volume_list.h"
+#include "core/wire/frame.h"
+#include "core/wire/text.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define REPORT_BYTES_MAX (FRAME_MAX_BYTES - 4096u)
+#define PER_THOUSAND     1000u /* the history's unit of counts */
+
+struct reporting {
+    struct control *control;
+    const struct catalog *catalog;
+    struct turn *t;
+    struct metrics_report report;
+    struct arena mem;
+};
+
+static struct bytes stack_of(const struct reporting *r, const struct service *s)
+{
+    const struct service_spec *spec = s ? service_spec(r->catalog, s) : NULL;
+
+    return spec ? spec->stack.name : (struct bytes){0};
+}
+
+/* ---- the cluster ---- */
+
+static void list_services(struct reporting *r)
+{
+    const struct catalog *c = r->catalog;
+    struct context *x = &r->control->context;
+    struct service_metrics *services = arena_array(&r->mem, c->known + 1, sizeof(*services));
+    struct job_metrics *jobs = arena_array(&r->mem, c->known + 1, sizeof(*jobs));
+    struct backup_metrics *backups = arena_array(&r->mem, c->known + 1, sizeof(*backups));
+    const struct service *s;
+
+    r->report.services = services;
+    r->report.jobs = jobs;
+    r->report.backups = backups;
+    SERVICES_FOREACH(s, c)
+    {
+        if (!service_kept(c, s) || catalog_named(c, s->row.name) != s)
+            continue;
+        if (s->backed_up)
+            backups[r->report.backups_n++] = backup_list_metrics(x, r->t, s);
+        if (s->job) {
+            jobs[r->report.jobs_n] = jobs_metrics(x, r->t, s);
+            jobs[r->report.jobs_n++].stack = stack_of(r, s);
+            continue;
+        }
+        services[r->report.services_n++] =
+            (struct service_metrics){.service = s->row.name,
+                                     .stack = stack_of(r, s),
+                                     .desired = service_wanted(c, s),
+                                     .running = service_running(c, s),
+                                     .healthy = service_healthy(c, s),
+                                     .completed = service_finished(s, /* well= */ true)};
+    }
+}
+
+static void list_certificates(struct reporting *r)
+{
+    const struct context *c = &r->control->context;
+
+    if (!certificates_are_used(r->catalog, r->t->state))
+        return;
+    struct certificates all = certificates_list(r->catalog, r->t->state, &r->mem);
+    const char *obstacle = certificate_status_obstacle(c, r->t->state, &all);
+    struct certificate_metrics *list = arena_array(&r->mem, all.n + 1, sizeof(*list));
+
+    r->report.certificates = list;
+    for (uint32_t i = 0; i < all.n; i++) {
+        struct certificate_info info =
+            certificate_status(c, r->t, &all, &all.items[i], obstacle, &r->mem);
+
+        if (!bytes_equal_str(info.state, "off"))
+            list[r->report.certificates_n++] =
+                (struct certificate_metrics){.name = info.name,
+                                             .service = info.service,
+                                             .stack = stack_of(r, all.items[i].service),
+                                             .expires_ms = info.expires_ms,
+                                             .failing = bytes_equal_str(info.state, "failing") ||
+                                                        bytes_equal_str(info.state, "expired")};
+    }
+}
+
+static void list_cluster(struct reporting *r)
+{
+    struct volume_metrics *volumes;
+
+    list_services(r);
+    list_certificates(r);
+    r->report.volumes_n = volume_list_metrics(&volumes, &r->control->context, r->t, &r->mem);
+    r->report.volumes = volumes;
+}
+
+/* queue/NAME/METRIC or stream/NAME/METRIC. The bus's user writes these names, so they are checked. */
+static bool read_queue(struct queue_metrics *ret, const struct metric_value *v)
+{
+    const uint8_t *first =
+        bus_series_is(v->series) ? memchr(v->series.data, '/', v->series.len) : NULL;
+
+    if (!first || v->value == METRIC_UNKNOWN)
+        return false;
+    const uint8_t *end = v->series.data + v->series.len, *last = end;
+
+    while (last[-1] != '/')
+        last--;
+    if (last <= first + 2)
+        return false;
+    *ret = (struct queue_metrics){.name = bytes_of(first + 1, (size_t)(last - first - 2)),
+                                  .stream = v->series.data[0] == 's',
+                                  .metric = bytes_of(last, (size_t)(end - last)),
+                                  .value = v->unit == FIGURE_UNIT_BYTES ? v->value
+                                                                        : v->value / PER_THOUSAND};
+    return ret->name.len <= QUEUE_METRICS_NAME_MAX && ret->metric.len <= QUEUE_METRICS_METRIC_MAX &&
+           wire_text_ok(v->series);
+}
+
+static void list_queues(struct reporting *r)
+{
+    const struct facts *f = &r->control->alerts.facts;
+    struct queue_metrics *list = arena_array(&r->mem, BUS_SERIES_MAX, sizeof(*list));
+
+    r->report.queues = list;
+    if (r->t->now_us - f->at_us >= FACTS_FRESH)
+        return;
+    for (uint32_t i = 0; i < f->measured_n && r->report.queues_n < BUS_SERIES_MAX; i++)
+        r->report.queues_n += read_queue(&list[r->report.queues_n], &f->measured[i]);
+}
+
+/* ---- this host ---- */
+
+static struct instance_metrics describe_instance(struct reporting *r, const struct local *i,
+                                                 const struct service *s)
+{
+    bool runs = i->phase == PHASE_UP || i->phase == PHASE_ENDING;
+    /* The slot of a service on every host is the host's id, which the target's own labels already say. */
+    const char *slot = i->slot.len == SLOT_ORDINAL_LEN
+                           ? arena_printf(&r->mem, "%u", (unsigned)slot_number(&i->slot))
+                           : "host";
+
+    return (struct instance_metrics){.service = s->row.name,
+                                     .stack = stack_of(r, s),
+                                     .slot = bytes_str(slot),
+                                     .created_ms = (int64_t)ulid_ms(&i->id),
+                                     .started_ms = runs ? i->started_ms : 0,
+                                     .healthy = runs && i->state == INSTANCE_STATE_RUNNING,
+                                     .restarts = i->restarts,
+                                     .measured = i->usage.measured,
+                                     .cpu_us = i->usage.cpu_us,
+                                     .memory_bytes = runs ? i->usage.memory_bytes : 0,
+                                     .memory_limit_bytes =
+                                         i->spec ? i->spec->limits.memory_bytes : 0};
+}
+
+static int compare_slots(const struct instance_metrics *x, const struct instance_metrics *y)
+{
+    int order = bytes_compare(x->service, y->service);
+
+    return order ? order : bytes_compare(x->slot, y->slot);
+}
+
+static int newest_first(const void *a, const void *b)
+{
+    const struct instance_metrics *x = a, *y = b;
+    int order = compare_slots(x, y);
+
+    return order ? order : (x->created_ms < y->created_ms) - (x->created_ms > y->created_ms);
+}
+
+/* During a rollout a slot has two instances, and a series may appear only once. */
+static void list_instances(struct reporting *r)
+{
+    struct local *i;
+    uint32_t n = 0;
+
+    TREE_FOREACH_FROM(i, local_tree, locals_first(&r->control->locals))
+    n++;
+    struct instance_metrics *list = arena_array(&r->mem, n + 1, sizeof(*list));
+
+    n = 0;
+    TREE_FOREACH_FROM(i, local_tree, locals_first(&r->control->locals))
+    {
+        const struct service *s = catalog_get(r->catalog, &i->service);
+
+        if (s && s->row.name.len && !i->done && i->state != INSTANCE_STATE_STOPPED)
+            list[n++] = describe_instance(r, i, s);
+    }
+    qsort(list, n, sizeof(*list), newest_first);
+    r->report.instances = list;
+    for (uint32_t k = 0; k < n; k++) {
+        if (!k || compare_slots(&list[k], &list[r->report.instances_n - 1]) != 0)
+            list[r->report.instances_n++] = list[k];
+    }
+}
+
+static void list_mesh(struct reporting *r)
+{
+    const struct mesh_status *status = &r->control->mesh.status;
+    struct mesh_metrics *mesh = arena_array(&r->mem, status->services_n + 1, sizeof(*mesh));
+    struct mesh_traffic *traffic = arena_array(&r->mem, status->traffic_n + 1, sizeof(*traffic));
+
+    for (uint32_t i = 0; i < status->services_n; i++) {
+        const struct mesh_info *info = &status->services[i];
+
+        mesh[i] =
+            (struct mesh_metrics){.service = info->service,
+                                  .stack = stack_of(r, catalog_find(r->catalog, info->service)),
+                                  .endpoints = info->endpoints_n};
+        for (uint32_t k = 0; k < info->endpoints_n; k++)
+            mesh[i].ejected += !info->endpoints[k].weight;
+    }
+    for (uint32_t i = 0; i < status->traffic_n; i++) {
+        traffic[i] = status->traffic[i];
+        traffic[i].stack = stack_of(r, catalog_find(r->catalog, traffic[i].service));
+    }
+    r->report.mesh = mesh;
+    r->report.mesh_n = status->services_n;
+    r->report.traffic = traffic;
+    r->report.traffic_n = status->traffic_n;
+}
+
+void metrics_report_take_usage(struct control *c, const struct event_measure *e)
+{
+    for (uint32_t k = 0; k < e->usages_n; k++) {
+        struct local *i = local_find(&c->locals, &e->usages[k].instance);
+
+        if (!i)
+            continue;
+        i->usage.measured = true;
+        i->usage.cpu_us += e->usages[k].cpu_us;
+        i->usage.memory_bytes = e->usages[k].memory_bytes;
+    }
+}
+
+/* ---- the report ---- */
+
+/* Each list keeps its first 1/`part` of the most that it may have. */
+static void shorten_lists(struct metrics_report *r, uint32_t part)
+{
+    const struct {
+        uint32_t *n, most;
+    } lists[] = {
+        {&r->services_n, METRICS_REPORT_SERVICES_MAX_ITEMS},
+        {&r->instances_n, METRICS_REPORT_INSTANCES_MAX_ITEMS},
+        {&r->mesh_n, METRICS_REPORT_MESH_MAX_ITEMS},
+        {&r->traffic_n, METRICS_REPORT_TRAFFIC_MAX_ITEMS},
+        {&r->jobs_n, METRICS_REPORT_JOBS_MAX_ITEMS},
+        {&r->volumes_n, METRICS_REPORT_VOLUMES_MAX_ITEMS},
+        {&r->backups_n, METRICS_REPORT_BACKUPS_MAX_ITEMS},
+        {&r->certificates_n, METRICS_REPORT_CERTIFICATES_MAX_ITEMS},
+    };
+
+    for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
+        uint32_t most = lists[i].most / part;
+
+        if (*lists[i].n <= most)
+            continue;
+        r->omitted += *lists[i].n - most;
+        *lists[i].n = most;
+    }
+}
+
+static void write_report(struct buf *out, struct control *c, struct turn *t, bool cluster,
+                         bool queues)
+{
+    struct reporting r = {.control = c,
+                          .catalog = &c->context.catalog,
+                          .t = t,
+                          .report = {.started_ms = c->context.started_ms,
+                                     .at_ms = t->wall_us / KITH_MS,
+                                     .exports = c->exporting.status.exports,
+                                     .exports_n = c->exporting.status.exports_n}};
+
+    list_instances(&r);
+    list_mesh(&r);
+    if (cluster)
+        list_cluster(&r);
+    if (queues)
+        list_queues(&r);
+    for (uint32_t part = 1; part == 1 || out->len > REPORT_BYTES_MAX; part *= 2) {
+        shorten_lists(&r.report, part);
+        buf_reset(out);
+        metrics_report_encode(out, &r.report);
+    }
+    arena_deinit(&r.mem);
+}
+
+void metrics_report_answer(struct control *c, struct turn *t, const struct incoming *in)
+{
+    struct get_metrics_report request;
+    struct arena mem = {0};
+    struct buf out = {0};
+    struct wire_error err;
+
+    if (get_metrics_report_decode(&request, in->payload, &mem, &err)) {
+        reply_bad(t, in, &err);
+    } else {
+        write_report(&out, c, t, /* cluster= */ !request.host_only, /* queues= */ true);
+        reply_send(t, in, WIRE_METRICS_REPORT, &out);
+    }
+    buf_deinit(&out);
+    arena_deinit(&mem);
+}
+
+void metrics_report_push(struct control *c, struct turn *t)
+{
+    const struct ulid *bus_host = bus_series_host(&c->context.catalog);
+    struct buf out = {0};
+
+    write_report(&out, c, t, exporting_reports_cluster(&c->context, t),
+                 bus_host && ulid_equal(bus_host, &c->context.self));
+    effects_add(t->out, &(struct effect){.kind = EFFECT_PUSH_METRICS,
+                                         .push_metrics.report = buf_bytes(&out)});
+    buf_deinit(&out);
+}

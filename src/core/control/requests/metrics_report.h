@@ -1,0 +1,24 @@
+#ifndef KITH_CONTROL_METRICS_REPORT_H
+#define KITH_CONTROL_METRICS_REPORT_H
+/*
+ * The current metrics of workloads: struct metrics_report. Instances, the mesh and the exports are those of this host.
+ * Services, jobs, volumes, backups and certificates are those of the cluster, and the same on every host. Queues are
+ * known on the hosts of the bus's servers.
+ *
+ * A report fits into a frame. If it would not, its lists are shortened, and it says how many objects are missing.
+ */
+#include "core/state/turn.h"
+
+struct control;
+struct event_measure;
+
+/* Message get_metrics_report. */
+void metrics_report_answer(struct control *c, struct turn *t, const struct incoming *in);
+
+/* EFFECT_PUSH_METRICS. One live host adds the values of the cluster, so that a receiver gets each only once. */
+void metrics_report_push(struct control *c, struct turn *t);
+
+/* Adds what the daemon has measured to the counters of the instances. */
+void metrics_report_take_usage(struct control *c, const struct event_measure *e);
+
+#endif

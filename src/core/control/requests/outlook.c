@@ -1,0 +1,267 @@
+#include "core/control/requests/outlook.h"
+
+#include "core/control/commands/validate.h"
+#include "core/control/common/reply.h"
+#include "core/control/placement/impact.h"
+#include "core/control/placement/place.h"
+#include "core/control/placement/what_if.h"
+#include "core/control/placement/what_if_apply.h"
+#include "core/control/requests/lines.h"
+#include "core/control/requests/outlook_data.h"
+
+static void say_slot(struct lines *l, const struct context *c, const struct what_if_slot *slot)
+{
+    const char *number = lines_slot(l, &slot->slot);
+    struct bytes name = slot->service->row.name, from = node_name(&c->catalog, &slot->from);
+
+    switch (slot->end) {
+    case WHAT_IF_MOVES:
+        lines_add(l, BYTES_FMT "/%s of " BYTES_FMT " starts on " BYTES_FMT, BYTES_ARG(name), number,
+                  BYTES_ARG(from), BYTES_ARG(node_name(&c->catalog, &slot->to)));
+        break;
+    case WHAT_IF_WAITS:
+        lines_add(l, BYTES_FMT "/%s is down until " BYTES_FMT " is back, which %s", BYTES_ARG(name),
+                  number, BYTES_ARG(from),
+                  service_spec(&c->catalog, slot->service)->partition == PARTITION_OWNER
+                      ? "owns it"
+                      : "has its data");
+        break;
+    case WHAT_IF_NONE:
+        lines_add(l, BYTES_FMT "/%s of " BYTES_FMT " is down: no other host can run it",
+                  BYTES_ARG(name), number, BYTES_ARG(from));
+        break;
+    case WHAT_IF_VOTES:
+        lines_add(l, BYTES_FMT "/%s of " BYTES_FMT " is down: it is not allowed to start elsewhere",
+                  BYTES_ARG(name), number, BYTES_ARG(from));
+        break;
+    case WHAT_IF_ENDS:
+        break; /* as everywhere: nobody misses it there */
+    }
+}
+
+static void say_sum(struct lines *l, const char *head, const struct what_if *w)
+{
+    lines_add(l, "%s: %u start elsewhere, %u wait for their data, %u have no other host", head,
+              w->ends[WHAT_IF_MOVES], w->ends[WHAT_IF_WAITS],
+              w->ends[WHAT_IF_NONE] + w->ends[WHAT_IF_VOTES]);
+}
+
+/* What takes more than half of the votes, and would be without them on the hosts that are left, too. */
+static void say_votes(struct lines *l, const struct context *c, const struct what_if *w)
+{
+    struct buf names = {0};
+    struct service *s;
+
+    if (quorum_lives(w->votes))
+        return;
+    SERVICES_FOREACH(s, &c->catalog)
+    {
+        const struct service_spec *spec = service_spec(&c->catalog, s);
+
+        if (service_active(&c->catalog, s) && spec && spec->partition == PARTITION_QUORUM)
+            buf_printf(&names, "%s" BYTES_FMT,
+                       names.len ? ", " : "; these would stop: ", BYTES_ARG(s->row.name));
+    }
+    lines_add(
+        l, "no majority would be left, %u of %u votes: keys, locks and jobs would be unavailable%s",
+        w->votes.alive, w->votes.known, buf_cstr(&names));
+    buf_deinit(&names);
+}
+
+/* What that does to the services that use them. */
+static void say_impact(struct lines *l, struct impact *all, const struct what_if *w, bool meanwhile)
+{
+    struct arena mem = {0};
+    struct impact_list hit = impact_of_hosts(all, w, meanwhile, &mem);
+
+    for (uint32_t k = 0; k < hit.services_n; k++) {
+        const struct impact_info *one = &hit.services[k];
+
+        if (one->through.len)
+            lines_add(l, "%s" BYTES_FMT " %s%s: " BYTES_FMT, meanwhile ? "until then " : "",
+                      BYTES_ARG(one->service), one->effect == IMPACT_EFFECT_DOWN ? "is " : "",
+                      impact_effect_name(one->effect), BYTES_ARG(one->why));
+    }
+    arena_deinit(&mem);
+}
+
+/* The same in one line, so that there is room for all hosts. */
+static void count_impact(struct lines *l, struct impact *all, const struct what_if *w,
+                         struct bytes host)
+{
+    struct arena mem = {0};
+    struct impact_list hit = impact_of_hosts(all, w, /* meanwhile= */ false, &mem);
+    uint32_t stop = 0, degrade = 0;
+
+    for (uint32_t k = 0; k < hit.services_n; k++) {
+        if (hit.services[k].through.len)
+            ++*(hit.services[k].effect >= IMPACT_EFFECT_WAITS ? &stop : &degrade);
+    }
+    if (stop || degrade)
+        lines_add(
+            l,
+            "of the services that depend on this, %u would be down and %u degraded: `kith impact " BYTES_FMT
+            "`",
+            stop, degrade, BYTES_ARG(host));
+    arena_deinit(&mem);
+}
+
+static void say_slots(struct lines *l, const struct context *c, const struct what_if *w,
+                      bool moving)
+{
+    for (uint32_t k = 0; k < w->count; k++) {
+        if ((w->slots[k].end == WHAT_IF_MOVES) == moving)
+            say_slot(l, c, &w->slots[k]);
+    }
+}
+
+/* What would be down comes first: there may be more than an answer has room for. */
+static void say_lost(struct lines *l, const struct context *c, const struct what_if *w)
+{
+    struct impact *all = impact_new(&c->catalog, &l->mem);
+
+    say_sum(l, "if this were lost", w);
+    say_votes(l, c, w);
+    say_slots(l, c, w, /* moving= */ false);
+    say_impact(l, all, w, /* meanwhile= */ false);
+    say_slots(l, c, w, /* moving= */ true);
+    if (w->ends[WHAT_IF_MOVES])
+        say_impact(l, all, w, /* meanwhile= */ true);
+}
+
+static void say_each(struct lines *l, struct place *place, struct context *c, const struct turn *t)
+{
+    struct impact *all = impact_new(&c->catalog, &l->mem);
+
+    for (const struct member *m = members_first(c->catalog.members); m;
+         m = members_next(c->catalog.members, m)) {
+        struct arena mem = {0};
+        struct what_if w;
+
+        if (node_lives(&c->catalog, &m->id)) {
+            what_if_lost(place, c, t, &m->id, 1, &w, &mem);
+            say_sum(l, arena_str(&mem, node_name(&c->catalog, &m->id)), &w);
+            say_votes(l, c, &w);
+            say_slots(l, c, &w, /* moving= */ false);
+            count_impact(l, all, &w, node_name(&c->catalog, &m->id));
+        }
+        arena_deinit(&mem);
+    }
+}
+
+enum pass { PASS_COUNTS, PASS_NOWHERE, PASS_SOMEWHERE };
+
+/* What would have no host comes first: there may be more than an answer has room for. */
+struct applying {
+    struct lines *lines;
+    const struct context *context;
+    enum pass pass;
+    uint32_t n[WHAT_IF_NOWHERE + 1];
+};
+
+static void say_applied(void *arg, struct bytes service, const struct slot *slot,
+                        enum what_if_place place, const struct ulid *host, struct bytes why)
+{
+    struct applying *a = arg;
+    const char *number = lines_slot(a->lines, slot);
+
+    if (a->pass == PASS_COUNTS)
+        a->n[place]++;
+    else if (a->pass == PASS_NOWHERE && place == WHAT_IF_NOWHERE)
+        lines_add(a->lines, BYTES_FMT "/%s: " BYTES_FMT, BYTES_ARG(service), number,
+                  BYTES_ARG(why));
+    else if (a->pass == PASS_SOMEWHERE && place != WHAT_IF_NOWHERE)
+        lines_add(a->lines, BYTES_FMT "/%s %s on " BYTES_FMT "%s" BYTES_FMT, BYTES_ARG(service),
+                  number, place == WHAT_IF_STAYS ? "stays" : "starts",
+                  BYTES_ARG(node_name(&a->context->catalog, host)),
+                  place == WHAT_IF_DISPLACES ? ", preempting instances with a lower priority"
+                  : why.len                  ? ", though that host "
+                                             : "",
+                  BYTES_ARG(why));
+}
+
+/* They are not in the registry, but what is wrong with them would be said there, too. */
+static bool can_be_applied(struct context *c, struct turn *t, const struct incoming *in,
+                           const struct get_what_if *request, struct arena *mem)
+{
+    struct apply apply = {.specs = request->specs, .specs_n = request->specs_n};
+    struct ulid *ids = arena_array(mem, request->specs_n, sizeof(*ids));
+    struct validate_error err = {0};
+
+    for (uint32_t k = 0; k < request->specs_n; k++) {
+        const struct service *s = catalog_find(&c->catalog, request->specs[k].name);
+
+        ids[k] = s ? s->id : (struct ulid){{(uint8_t)(k >> 8), (uint8_t)k, 1}};
+    }
+    bool fine = validate_apply(&c->catalog, &apply, ids, &err);
+
+    if (!fine)
+        turn_fail(t, in, FAIL_CODE_BAD_REQUEST, BYTES_FMT ": " BYTES_FMT, BYTES_ARG(err.service),
+                  BYTES_ARG(buf_bytes(&err.text)));
+    buf_deinit(&err.text);
+    return fine;
+}
+
+static void what_if_apply(struct place *place, struct context *c, struct turn *t,
+                          const struct incoming *in, const struct get_what_if *request,
+                          struct lines *l)
+{
+    struct applying a = {.lines = l, .context = c};
+
+    if (!can_be_applied(c, t, in, request, &l->mem))
+        return;
+    for (; a.pass <= PASS_SOMEWHERE; a.pass++) {
+        what_if_applied(place, c, t, request->specs, request->specs_n, say_applied, &a);
+        if (a.pass == PASS_COUNTS)
+            lines_add(
+                l, "if this were applied: %u would start, %u stay where they are, %u have no host",
+                a.n[WHAT_IF_STARTS] + a.n[WHAT_IF_DISPLACES], a.n[WHAT_IF_STAYS],
+                a.n[WHAT_IF_NOWHERE]);
+    }
+    lines_answer(l, t, in);
+}
+
+void outlook_what_if(struct place *place, struct context *c, struct turn *t,
+                     const struct incoming *in)
+{
+    struct ulid lost[GET_WHAT_IF_LOSE_MAX_ITEMS];
+    struct get_what_if request;
+    struct lines l = {0};
+    struct what_if w;
+    struct wire_error err;
+    uint32_t n = 0;
+
+    if (get_what_if_decode(&request, in->payload, &l.mem, &err)) {
+        reply_bad(t, in, &err);
+        lines_deinit(&l);
+        return;
+    }
+    if (request.specs_n) {
+        what_if_apply(place, c, t, in, &request, &l);
+        lines_deinit(&l);
+        return;
+    }
+    while (n < request.lose_n) {
+        const struct member *m = lines_member(c, t, in, request.lose[n]);
+
+        if (!m) {
+            lines_deinit(&l);
+            return;
+        }
+        lost[n++] = m->id;
+    }
+    if (n) {
+        what_if_lost(place, c, t, lost, n, &w, &l.mem);
+        say_lost(&l, c, &w);
+        outlook_data_add(&l, c, t, lost, n);
+        lines_answer(&l, t, in);
+    } else if (members_alive(c->catalog.members) >= OUTLOOK_HOSTS) {
+        turn_fail(t, in, FAIL_CODE_BAD_REQUEST,
+                  "the cluster has too many hosts to list: specify which hosts would be lost");
+    } else {
+        say_each(&l, place, c, t);
+        outlook_data_add(&l, c, t, /* lost= */ NULL, 0);
+        lines_answer(&l, t, in);
+    }
+    lines_deinit(&l);
+}

@@ -1,0 +1,94 @@
+#include "core/control/requests/port_report.h"
+
+#include "core/control/catalog/service_status.h"
+#include "core/control/common/reply.h"
+#include "core/control/network/host_blocks.h"
+#include "core/control/network/network.h"
+#include "core/control/network/service_addresses.h"
+#include "core/network/network_range.h"
+#include "core/wire/text.h"
+#include "lib/base/default_ports.h"
+
+static struct bytes holder_of(const struct network_row *host, const struct host_port *port)
+{
+    for (uint32_t k = 0; k < host->listeners.items_n; k++) {
+        const struct port_listener *l = &host->listeners.items[k];
+
+        if (l->at.port == port->port && l->at.protocol == port->protocol && l->program.len)
+            return l->program;
+    }
+    return bytes_str("another program");
+}
+
+static void describe_host(struct buf *out, struct bytes name, const struct network_row *host,
+                          const struct published_port *p)
+{
+    const char *separator = out->len ? "; " : "";
+
+    for (uint32_t k = 0; k < host->taken_n; k++) {
+        const struct host_port *taken = &host->taken[k];
+
+        if (taken->protocol == p->protocol && taken->port >= p->port &&
+            taken->port <= p->port + p->more) {
+            buf_printf(out, "%s" BYTES_FMT ": " BYTES_FMT " has port %u", separator,
+                       BYTES_ARG(name), BYTES_ARG(holder_of(host, taken)), taken->port);
+            return;
+        }
+    }
+    if (host->problem.len && !p->local)
+        buf_printf(out, "%s" BYTES_FMT ": " BYTES_FMT, separator, BYTES_ARG(name),
+                   BYTES_ARG(host->problem));
+}
+
+static struct port_info describe(const struct catalog *c, const struct host_claims *hosts,
+                                 const struct private_service *s, uint32_t number,
+                                 struct arena *mem)
+{
+    struct port_info info = {.service = s->service->row.name,
+                             .stack = s->spec->stack.name,
+                             .published = s->spec->network.publish[number],
+                             .service_address =
+                                 arena_bytes(mem, bytes_str(ipv4_text(s->address).s))};
+    struct buf problem = {0};
+
+    info.published.port = s->ports[number];
+    if (!info.published.port)
+        buf_printf(&problem, "no port from %d to %d is free", PORT_PUBLISHED_FIRST,
+                   PORT_PUBLISHED_LAST);
+    for (uint32_t k = 0; k < hosts->count; k++) {
+        if (node_lives(c, &hosts->items[k].node))
+            describe_host(&problem, node_name(c, &hosts->items[k].node), &hosts->items[k].row,
+                          &info.published);
+    }
+    info.problem = wire_text_make(mem, buf_bytes(&problem), PORT_INFO_PROBLEM_MAX);
+    buf_deinit(&problem);
+    return info;
+}
+
+void port_report_answer(struct context *c, struct turn *t, const struct incoming *in)
+{
+    struct arena mem = {0};
+    struct buf out = {0};
+    struct private_services all = private_services_read(&c->catalog, t, c->network->range, &mem);
+    struct host_claims hosts = host_claims_read(&c->catalog, t->state, c->network->range, &mem);
+    uint32_t n = 0;
+
+    for (uint32_t k = 0; k < all.count; k++)
+        n += all.items[k].spec->network.publish_n;
+    struct port_info *ports = arena_array(&mem, n, sizeof(*ports));
+
+    n = 0;
+    for (uint32_t k = 0; k < all.count; k++) {
+        for (uint32_t j = 0; j < all.items[k].spec->network.publish_n; j++)
+            ports[n++] = describe(&c->catalog, &hosts, &all.items[k], j, &mem);
+    }
+    if (n > PORT_LIST_PORTS_MAX_ITEMS) {
+        turn_fail(t, in, FAIL_CODE_REJECTED, "there are more than %u published ports to list",
+                  (unsigned)PORT_LIST_PORTS_MAX_ITEMS);
+    } else {
+        port_list_encode(&out, &(struct port_list){ports, n});
+        reply_send(t, in, WIRE_PORT_LIST, &out);
+    }
+    buf_deinit(&out);
+    arena_deinit(&mem);
+}

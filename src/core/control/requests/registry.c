@@ -1,0 +1,205 @@
+/*
+ * `kith registry`: how many rows each table has on this host, and which are stale (commands/stale.h). `kith refs`:
+ * where services are named, and what these names resolve to (catalog/references.h).
+ */
+#include "core/control/commands/command_history.h"
+#include "core/control/commands/stale.h"
+#include "core/control/common/reply.h"
+#include "core/control/control_internal.h"
+#include "core/control/services/references.h"
+#include "core/state/merge.h"
+#include "core/wire/gen/batch.h"
+#include "core/wire/gen/request_handlers.h"
+#include "core/wire/text.h"
+
+#define TABLES      64u /* numbers that tables can have */
+#define NEAREST_MAX 64u /* names that one answer looks for: each look goes through all services */
+
+/* ---- tables ---- */
+
+static void count_stale(void *counts, const struct stale *one)
+{
+    ((uint64_t *)counts)[one->row->table]++;
+}
+
+static struct bytes table_name(enum table_id table, struct arena *mem)
+{
+    const char *name = table_id_name(table);
+
+    return bytes_str(name && name[0] != '?' ? name : arena_printf(mem, "table %u", table));
+}
+
+static void answer_tables(const struct context *c, struct turn *t, const struct incoming *in,
+                          struct arena *mem)
+{
+    struct table_info *tables = arena_array(mem, TABLES + 1, sizeof(*tables));
+    uint64_t stale[TABLES] = {0};
+    struct buf out = {0};
+    uint32_t n = 0;
+
+    stale_walk(c, t, count_stale, stale);
+    for (uint32_t k = 1; k < TABLES && !table_is_none((enum table_id)k); k++) {
+        struct table_info one = {.table = table_name((enum table_id)k, mem), .stale = stale[k]};
+        struct row row = {0};
+
+        for (; state_walk(t->state, (enum table_id)k, &row); one.rows++)
+            one.bytes += row.record.len;
+        if (one.rows)
+            tables[n++] = one;
+    }
+    tables[n++] =
+        (struct table_info){.table = bytes_str("(deleted)"), .rows = state_tombstones(t->state)};
+    registry_encode(&out, &(struct registry){.tables = tables, .tables_n = n});
+    reply_send(t, in, WIRE_REGISTRY, &out);
+    buf_deinit(&out);
+}
+
+/* ---- what is stale ---- */
+
+struct listing {
+    struct stale_info items[STALE_LIST_STALE_MAX_ITEMS];
+    uint32_t count;
+    struct arena *mem;
+};
+
+/* Rows of one table that are stale for one reason are one line. */
+static void list_stale(void *arg, const struct stale *one)
+{
+    struct listing *l = arg;
+    struct bytes table = table_name(one->row->table, l->mem);
+    struct bytes remedy = bytes_str(one->remedy ? one->remedy : "kith registry collect");
+
+    for (uint32_t k = l->count; k-- > 0 && bytes_equal(l->items[k].table, table);) {
+        if (bytes_equal(l->items[k].subject, one->subject) &&
+            bytes_equal(l->items[k].remedy, remedy)) {
+            l->items[k].rows++;
+            return;
+        }
+    }
+    if (l->count < STALE_LIST_STALE_MAX_ITEMS)
+        l->items[l->count++] = (struct stale_info){
+            .table = table,
+            .subject = wire_text_make(l->mem, one->subject, STALE_INFO_SUBJECT_MAX),
+            .rows = 1,
+            .why = bytes_str(one->why),
+            .remedy = arena_bytes(l->mem, remedy)};
+}
+
+static void answer_stale(const struct context *c, struct turn *t, const struct incoming *in,
+                         struct arena *mem)
+{
+    struct listing *l = arena_alloc(mem, sizeof(*l));
+    struct buf out = {0};
+
+    l->mem = mem;
+    stale_walk(c, t, list_stale, l);
+    stale_list_encode(&out, &(struct stale_list){.stale = l->items, .stale_n = l->count});
+    reply_send(t, in, WIRE_STALE_LIST, &out);
+    buf_deinit(&out);
+}
+
+void registry_answer(struct control *control, struct turn *t, const struct incoming *in)
+{
+    const struct context *c = &control->context;
+    struct get_registry request;
+    struct arena mem = {0};
+    struct wire_error err;
+
+    if (get_registry_decode(&request, in->payload, &mem, &err))
+        reply_bad(t, in, &err);
+    else if (request.stale)
+        answer_stale(c, t, in, &mem);
+    else
+        answer_tables(c, t, in, &mem);
+    arena_deinit(&mem);
+}
+
+/* ---- references ---- */
+
+struct referring {
+    const struct catalog *catalog;
+    struct bytes name;             /* that was asked for; empty: all */
+    const struct service *service; /* that it stands for; NULL: none */
+    struct ref_info *items;
+    uint32_t count, missing;
+    struct arena *mem;
+};
+
+static void add_ref(struct referring *r, const struct service *from, const struct reference *ref)
+{
+    const struct service *to = catalog_find(r->catalog, ref->name);
+    bool asked = !r->name.len || bytes_equal(ref->name, r->name) ||
+                 (r->service && (from == r->service || to == r->service));
+
+    if (!asked || (!to && ref->optional) || r->count == REFS_REFS_MAX_ITEMS)
+        return;
+    struct ref_info *one = &r->items[r->count++];
+
+    *one = (struct ref_info){.from = from->row.name, .key = bytes_str(ref->key), .name = ref->name};
+    if (to) {
+        one->state = bytes_equal(to->row.name, ref->name) ? REF_STATE_RESOLVED : REF_STATE_RENAMED;
+        one->id = to->id;
+        one->to = to->row.name;
+        return;
+    }
+    one->state = REF_STATE_MISSING;
+    if (r->missing++ < NEAREST_MAX)
+        one->nearest = references_nearest(r->catalog, ref->name, r->mem);
+}
+
+static void add_refs(struct referring *r, const struct service *s)
+{
+    const struct service_spec *spec = service_spec(r->catalog, s);
+    struct reference ref;
+
+    if (!bytes_equal(spec->name, s->row.name))
+        add_ref(r, s, &(struct reference){.key = "service", .name = spec->name});
+    if (spec->folder.len && !bytes_equal(spec->folder, s->row.name))
+        add_ref(r, s, &(struct reference){.key = "data", .name = spec->folder});
+    for (uint32_t at = 0; references_next(spec, &at, &ref);)
+        add_ref(r, s, &ref);
+}
+
+static void answer_refs(struct referring *r, struct turn *t, const struct incoming *in)
+{
+    const struct content *n;
+    struct buf out = {0};
+
+    r->items = arena_array(r->mem, REFS_REFS_MAX_ITEMS, sizeof(*r->items));
+    NAMES_FOREACH(n, r->catalog)
+    {
+        const struct service *s = catalog_named(r->catalog, content_key(n));
+
+        if (s && service_has_spec(s))
+            add_refs(r, s);
+    }
+    if (r->name.len && !r->service && !r->count) {
+        turn_fail(t, in, FAIL_CODE_NOT_FOUND,
+                  "there is no service " BYTES_FMT ", and nothing refers to one",
+                  BYTES_ARG(r->name));
+        return;
+    }
+    refs_encode(&out, &(struct refs){.refs = r->items, .refs_n = r->count});
+    reply_send(t, in, WIRE_REFS, &out);
+    buf_deinit(&out);
+}
+
+void registry_answer_refs(struct control *control, struct turn *t, const struct incoming *in)
+{
+    const struct context *c = &control->context;
+    struct get_refs request;
+    struct arena mem = {0};
+    struct wire_error err;
+
+    if (get_refs_decode(&request, in->payload, &mem, &err))
+        reply_bad(t, in, &err);
+    else
+        answer_refs(&(struct referring){.catalog = &c->catalog,
+                                        .name = request.service,
+                                        .service = catalog_meant(&c->catalog, request.service),
+                                        .mem = &mem},
+                    t, in);
+    arena_deinit(&mem);
+}
+
+/* ---- which ---- */

@@ -1,0 +1,13 @@
+#ifndef KITH_CONTROL_REQUEST_H
+#define KITH_CONTROL_REQUEST_H
+/*
+ * Dispatches each message that has a `handler` in proto/, after checking its `sender`.
+ */
+#include "core/control/common/context.h"
+
+struct control;
+
+/* False: not a request of control's. */
+bool request_receive(struct control *c, struct turn *t, const struct incoming *in);
+
+#endif

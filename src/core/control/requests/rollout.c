@@ -1,0 +1,208 @@
+#include "core/control/requests/rollout.h"
+
+#include "core/control/catalog/versions.h"
+#include "core/control/common/reply.h"
+#include "core/control/host/host_order.h"
+#include "core/control/requests/explain.h"
+#include "core/control/services/progress.h"
+#include "core/control/stacks/start_order.h"
+#include "core/wire/text.h"
+#include "lib/base/hlc.h"
+
+#include <string.h>
+
+/* ---- what it waits for ---- */
+
+static void print_place(struct buf *out, const struct context *c, const struct instance *i)
+{
+    struct slot slot = instance_slot(i);
+
+    buf_str(out, "slot ");
+    slot_print(out, &slot);
+    buf_printf(out, " on " BYTES_FMT, BYTES_ARG(node_name(&c->catalog, instance_node(i))));
+}
+
+static void print_needs(struct buf *out, const struct context *c, const struct turn *t,
+                        const struct service *s)
+{
+    const struct service_spec *spec = service_spec(&c->catalog, s);
+    kith_time at_us = KITH_NEVER;
+    struct arena mem = {0};
+    const struct bytes *names;
+    uint32_t n = spec ? host_order_waits(c, spec, t->now_us, &mem, &names, &at_us) : 0;
+
+    for (uint32_t k = 0; k < n; k++)
+        buf_printf(out, "%s" BYTES_FMT, k ? ", " : "; it needs ", BYTES_ARG(names[k]));
+    const struct start_dependency *unmet = spec ? start_order_unmet(&c->catalog, spec) : NULL;
+
+    if (unmet)
+        buf_printf(out, "; it waits for " BYTES_FMT " %s", BYTES_ARG(unmet->service),
+                   start_order_goal(unmet->condition));
+    arena_deinit(&mem);
+}
+
+/* How the last run of a job's present version stands. */
+static void print_run(struct buf *out, const struct service *s)
+{
+    const struct instance *i, *last = NULL;
+    struct arena mem = {0};
+
+    INSTANCES_FOREACH (i, service_instances(s)) /* by slot, then by time */
+        last = ulid_equal(instance_spec(i), &s->row.spec) ? i : last;
+    buf_str(out, last ? "its run: " : "it has not run yet");
+    if (last)
+        buf_printf(out, BYTES_FMT, BYTES_ARG(instance_says(last, &mem)->reason));
+    arena_deinit(&mem);
+}
+
+void rollout_print_waits(struct buf *out, const struct place *place, const struct context *c,
+                         const struct turn *t, const struct service *s, const struct progress *p)
+{
+    struct arena mem = {0};
+    struct tally tally = {.mem = &mem};
+    struct bytes problem = explain_problem(place, c, s, &tally);
+
+    if (s->job) {
+        print_run(out, s);
+    } else if (problem.len) {
+        buf_append(out, problem.data, problem.len);
+    } else if (p->sick) {
+        print_place(out, c, p->sick);
+        if (p->sick->state == INSTANCE_STATE_RUNNING)
+            buf_str(out, " has not been up for min_up, or does not listen yet");
+        else
+            buf_printf(out, ": %s, " BYTES_FMT,
+                       instance_state_name((enum instance_state)p->sick->state),
+                       BYTES_ARG(instance_says(p->sick, &mem)->reason));
+    } else if (p->next) {
+        print_place(out, c, p->next);
+        buf_str(out, " is next");
+    } else {
+        buf_printf(out, "running instances: %u", service_running(&c->catalog, s));
+    }
+    arena_deinit(&mem);
+    if (p->next && p->sick)
+        buf_str(out, "; the update waits for it");
+    else if (progress_hangs_on_one(p) && !p->next->renews)
+        buf_str(
+            out,
+            "; the last healthy instance does not stop for an untested version: free capacity for another instance, or scale to 1");
+    if (p->next)
+        print_needs(out, c, t, s);
+    if (p->tries && members_feature(c->catalog.members) < FEATURE_VERSIONS)
+        buf_str(out, "; automatic rollback is off while a host runs an earlier release");
+}
+
+/* ---- versions ---- */
+
+static void fill_version(const struct state *state, const struct service *s, const struct row *row,
+                         struct version_info *ret, struct arena *mem)
+{
+    struct version_row verdict = {0};
+
+    *ret = (struct version_info){.at_ms = hlc_wall_us(row->version.minor) / KITH_MS};
+    memcpy(ret->id.b, row->key.data + sizeof(ret->id.b), sizeof(ret->id.b));
+    ret->runs = ulid_equal(&ret->id, &s->row.spec);
+    const struct service_spec *spec = version_spec(state, &s->id, &ret->id, mem);
+
+    if (spec) {
+        ret->image = spec->container.image;
+        ret->digest = spec->container.digest;
+    }
+    if (version_verdict(state, &s->id, &ret->id, &verdict, mem)) {
+        ret->state = verdict.bad ? VERSION_STATE_BAD : VERSION_STATE_GOOD;
+        ret->why = arena_bytes(mem, verdict.why);
+    }
+}
+
+/* The first version is on no trial. While it runs, what is said of it is what shows; afterwards it is the one that a
+ * service goes back to. */
+static void judge_first(const struct state *state, const struct service *s, struct rollout *r,
+                        struct version_info *versions)
+{
+    struct ulid before;
+
+    for (uint32_t k = 0; k < r->versions_n; k++) {
+        bool good = versions[k].runs ? r->settled
+                                     : !version_before(state, &s->id, &versions[k].id, &before);
+
+        if (versions[k].state == VERSION_STATE_OPEN && good)
+            versions[k].state = VERSION_STATE_GOOD;
+    }
+}
+
+/* The newest ones, newest first. */
+static void list_versions(const struct state *state, const struct service *s, struct rollout *ret,
+                          struct arena *mem)
+{
+    struct version_info *items = arena_array(mem, ROLLOUT_VERSIONS_MAX_ITEMS + 1, sizeof(*items));
+    struct bytes all = ulid_bytes(&s->id);
+
+    for (const struct row *row = state_first(state, TABLE_ID_SPEC, all); row;
+         row = state_next(state, row, all)) {
+        struct version_info one;
+        uint32_t k = ret->versions_n;
+
+        fill_version(state, s, row, &one, mem);
+        for (; k > 0 && items[k - 1].at_ms < one.at_ms; k--)
+            items[k] = items[k - 1];
+        items[k] = one;
+        if (ret->versions_n < ROLLOUT_VERSIONS_MAX_ITEMS)
+            ret->versions_n++;
+    }
+    judge_first(state, s, ret, items);
+    ret->versions = items;
+}
+
+struct bytes rollout_back(const struct state *state, const struct service *s, struct arena *mem)
+{
+    struct ulid applied = service_applied(s);
+    struct version_row verdict;
+
+    if (ulid_equal(&applied, &s->row.spec) ||
+        !version_verdict(state, &s->id, &applied, &verdict, mem))
+        return (struct bytes){0};
+    return verdict.why.len ? arena_bytes(mem, verdict.why) : bytes_str("it did not become healthy");
+}
+
+void rollout_answer(struct place *place, struct context *c, struct turn *t,
+                    const struct incoming *in)
+{
+    struct get_rollout request;
+    struct progress p;
+    struct arena mem = {0};
+    struct buf out = {0}, waits = {0};
+    struct wire_error err;
+
+    if (get_rollout_decode(&request, in->payload, &mem, &err)) {
+        reply_bad(t, in, &err);
+        return;
+    }
+    const struct service *s = catalog_find(&c->catalog, request.service);
+
+    if (!s) {
+        turn_fail(t, in, FAIL_CODE_NOT_FOUND, "there is no service " BYTES_FMT,
+                  BYTES_ARG(request.service));
+        arena_deinit(&mem);
+        return;
+    }
+    progress_look(&c->catalog, s, &p);
+    struct rollout answer = {.service = s->row.name,
+                             .settled = progress_settled(&c->catalog, s, &p),
+                             .wanted = p.wanted,
+                             .well = p.well,
+                             .changed = p.changed,
+                             .by_version = true,
+                             .with_data = true,
+                             .back = rollout_back(t->state, s, &mem)};
+
+    if (!answer.settled)
+        rollout_print_waits(&waits, place, c, t, s, &p);
+    answer.waits = wire_text_clip(buf_bytes(&waits), ROLLOUT_WAITS_MAX);
+    list_versions(t->state, s, &answer, &mem);
+    rollout_encode(&out, &answer);
+    reply_send(t, in, WIRE_ROLLOUT, &out);
+    buf_deinit(&waits);
+    buf_deinit(&out);
+    arena_deinit(&mem);
+}

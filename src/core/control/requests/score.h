@@ -1,0 +1,43 @@
+#ifndef KITH_CONTROL_SCORE_H
+#define KITH_CONTROL_SCORE_H
+/*
+ * Composite health: a score from 0 to 100 that is the sum of named parts, each with the reason for its points. Points
+ * are rounded down, so 100 means that nothing is wrong. The score is computed on request, from the rows and the hosts'
+ * last load reports; no decision depends on it. The parts and their weights are in docs/concepts/health-checks.md.
+ */
+#include "core/control/common/context.h"
+#include "core/wire/gen/health.h"
+
+struct endpoint_set;
+
+#define SCORE_PARTS_MAX 5
+/* An instance that ended by itself is steady again when its process has been up for so long. */
+#define SCORE_STEADY (10 * KITH_MIN)
+
+struct score {
+    enum health_state state;
+    uint32_t points;
+    struct health_part parts[SCORE_PARTS_MAX];
+    uint32_t parts_n;
+};
+
+struct score_sight {
+    const struct context *context;
+    const struct endpoint_set *endpoints;
+    const struct turn *turn;
+    struct arena *mem; /* of the texts */
+};
+
+struct score score_instance(const struct score_sight *by, const struct instance *i);
+struct score score_service(const struct score_sight *by, const struct service *s);
+struct score score_host(const struct score_sight *by, const struct member *m);
+/* By the scores of its hosts and services. */
+struct score score_cluster(const struct score_sight *by, const struct health_item *items,
+                           uint32_t n);
+
+/* With the reason of the part that costs most points. */
+struct health_item score_item(const struct score *s, enum health_subject kind, struct bytes name);
+/* It is meant to serve now: it counts for its host and its service. */
+bool score_counts(const struct catalog *c, const struct instance *i);
+
+#endif

@@ -1,0 +1,508 @@
+#include "core/control/requests/stack_requests.h"
+
+#include "core/control/catalog/versions.h"
+#include "core/control/commands/deploy.h"
+#include "core/control/commands/resize.h"
+#include "core/control/commands/spec_claims.h"
+#include "core/control/common/reply.h"
+#include "core/control/host/preflight.h"
+#include "core/control/network/confining.h"
+#include "core/control/placement/choice.h"
+#include "core/control/placement/hold.h"
+#include "core/control/placement/room.h"
+#include "core/control/requests/rollout.h"
+#include "core/control/services/progress.h"
+#include "core/wire/ingress_names.h"
+#include "core/wire/text.h"
+
+#include <string.h>
+
+struct listing {
+    const struct place *place;
+    const struct context *c;
+    const struct turn *t;
+    struct arena *mem;
+    bool detailed;
+    struct tally *tally; /* counted once for all services */
+};
+
+/* ---- the state of a service ---- */
+
+/* Whether this instance will not become healthy without a change. */
+static bool has_failed(const struct instance *i, const struct instance_row *says)
+{
+    return says->impossible || i->state == INSTANCE_STATE_FAILED ||
+           i->state == INSTANCE_STATE_UNHEALTHY || (i->done && !i->succeeded);
+}
+
+static void find_failure(const struct listing *l, const struct service *s,
+                         struct stack_service *ret)
+{
+    struct bytes back = rollout_back(l->t->state, s, l->mem);
+    struct ulid applied = service_applied(s);
+    struct version_row verdict;
+    const struct instance *i;
+
+    if (back.len)
+        ret->failure = bytes_str(arena_printf(l->mem, "rolled back: " BYTES_FMT, BYTES_ARG(back)));
+    if (back.len && version_verdict(l->t->state, &s->id, &applied, &verdict, l->mem))
+        ret->instance = verdict.instance;
+    INSTANCES_FOREACH (i, service_instances(ret->settled && !back.len ? NULL : s)) {
+        const struct instance_row *says = instance_says(i, l->mem);
+
+        if (!ulid_equal(&says->spec, &applied) || says->restart_stamp != s->row.restart_stamp ||
+            i->succeeded || (!back.len && !instance_placed(&l->c->catalog, i)))
+            continue;
+        if (ulid_is_zero(&ret->instance) || says->ends > ret->exits || has_failed(i, says)) {
+            ret->instance = *instance_id(i);
+            ret->exits = says->ends;
+        }
+        if (!has_failed(i, says))
+            continue;
+        if (!back.len)
+            ret->failure = bytes_str(arena_printf(
+                l->mem, "%s on " BYTES_FMT ": " BYTES_FMT,
+                i->state == INSTANCE_STATE_UNHEALTHY ? "unhealthy" : "failed",
+                BYTES_ARG(node_name(&l->c->catalog, instance_node(i))), BYTES_ARG(says->reason)));
+        return;
+    }
+}
+
+/* Why the host of this instance does not start the present version; empty: it has not refused it. */
+static struct bytes refusal_of(const struct listing *l, const struct service *s,
+                               const struct instance *i)
+{
+    struct bytes reason = instance_says(i, l->mem)->reason;
+    struct bytes probe =
+        bytes_str(arena_printf(l->mem, PREFLIGHT_FAILED_FORMAT, ulid_text(&s->row.spec).s));
+
+    if (bytes_starts(reason, probe))
+        return bytes_of(reason.data + probe.len, reason.len - probe.len);
+    return i->state == INSTANCE_STATE_REFUSED ? reason : (struct bytes){0};
+}
+
+/* Either the host of a slot has refused it, or a slot needs a host and none fits. The coordinator keeps trying. */
+/* The host that has its data and is down; NULL: there is none. */
+static const struct ulid *awaited_host(const struct catalog *c, const struct service *s)
+{
+    struct placement *p;
+
+    if (!hold_ties(service_spec(c, s)))
+        return NULL;
+    TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
+    {
+        const struct ulid *node = &p->row.node;
+
+        if (service_wants_slot(c, s, &p->slot) && !ulid_is_zero(node) && !node_lives(c, node) &&
+            !node_restarts(c, node))
+            return node;
+    }
+    return NULL;
+}
+
+static void print_block(struct buf *out, const struct listing *l, const struct service *s)
+{
+    const struct catalog *c = &l->c->catalog;
+    const struct ulid *down = awaited_host(c, s);
+    uint32_t placed = 0;
+    struct placement *p;
+
+    if (down) {
+        buf_printf(out, "its data is on " BYTES_FMT ", which is down",
+                   BYTES_ARG(node_name(c, down)));
+        return;
+    }
+    TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
+    {
+        if (!service_wants_slot(c, s, &p->slot) || ulid_is_zero(&p->row.node))
+            continue;
+        const struct instance *i = catalog_placed(c, p);
+        struct bytes refusal = i ? refusal_of(l, s, i) : (struct bytes){0};
+
+        if (refusal.len) {
+            buf_printf(out, "refused by " BYTES_FMT ": " BYTES_FMT,
+                       BYTES_ARG(node_name(c, &p->row.node)), BYTES_ARG(refusal));
+            return;
+        }
+        placed += !(i && i->renews);
+    }
+    if (placed < service_wanted(c, s) &&
+        (choice_is_alone(service_spec(c, s)) || !room_anywhere(c, s, l->tally)))
+        room_explain(out, c, s, l->tally);
+}
+
+static struct bytes find_block(const struct listing *l, const struct service *s)
+{
+    struct buf text = {0};
+
+    if (!s->job && service_active(&l->c->catalog, s))
+        print_block(&text, l, s);
+    struct bytes ret = wire_text_make(l->mem, buf_bytes(&text), STACK_SERVICE_BLOCKED_MAX);
+
+    buf_deinit(&text);
+    return ret;
+}
+
+static const char *state_of(const struct catalog *c, const struct service *s,
+                            const struct service_spec *spec, const struct progress *p,
+                            const struct stack_service *info)
+{
+    if (s->row.desired != DESIRED_RUNNING)
+        return s->row.desired == DESIRED_STOPPED ? "stopped" : "removing";
+    if (!info->settled && info->failure.len)
+        return p->well ? "degraded" : "failed";
+    if (!info->settled && !s->job && awaited_host(c, s))
+        return p->well ? "degraded" : "down";
+    if (!info->settled)
+        return p->well > p->changed ? "updating" : "starting";
+    if (s->job)
+        return "scheduled";
+    if (!p->wanted)
+        return "stopped";
+    if (service_finished(s, /* well= */ true) == p->wanted)
+        return "completed";
+    return spec->check.kind == CHECK_KIND_NONE ? "running" : "healthy";
+}
+
+static void list_hosts(const struct listing *l, const struct service *s, struct stack_service *ret)
+{
+    struct bytes *hosts = arena_array(l->mem, STACK_SERVICE_HOSTS_MAX_ITEMS, sizeof(*hosts));
+    const struct instance *i;
+
+    ret->hosts = hosts;
+    INSTANCES_FOREACH (i, service_instances(s)) {
+        struct bytes name = node_name(&l->c->catalog, instance_node(i));
+        uint32_t k = 0;
+
+        while (k < ret->hosts_n && !bytes_equal(hosts[k], name))
+            k++;
+        if (k == ret->hosts_n && k < STACK_SERVICE_HOSTS_MAX_ITEMS &&
+            instance_runs(&l->c->catalog, i))
+            hosts[ret->hosts_n++] = name;
+    }
+}
+
+static const char *range_text(struct arena *mem, unsigned first, unsigned more)
+{
+    if (!first)
+        return "auto";
+    return more ? arena_printf(mem, "%u-%u", first, first + more) : arena_printf(mem, "%u", first);
+}
+
+/* The port that was chosen for an entry without a number; 0: none yet. */
+static uint16_t assigned_port(const struct listing *l, const struct service *s,
+                              const struct published_port *p)
+{
+    struct service_address_row address;
+    struct wire_error err;
+    struct row row;
+
+    if (!state_look(l->t->state, TABLE_ID_SERVICE_ADDRESS, ulid_bytes(&s->id), &row) ||
+        service_address_row_decode(&address, row.value, l->mem, &err))
+        return 0;
+    for (uint32_t k = 0; k < address.ports_n; k++) {
+        if (address.ports[k].inside == p->inside && address.ports[k].protocol == p->protocol)
+            return address.ports[k].port;
+    }
+    return 0;
+}
+
+static void list_resources(const struct listing *l, const struct service *s,
+                           const struct service_spec *spec, struct stack_service *ret)
+{
+    struct bytes *ports = arena_array(l->mem, spec->network.publish_n, sizeof(*ports));
+    struct bytes *volumes = arena_array(l->mem, spec->container.mounts_n, sizeof(*volumes));
+
+    for (uint32_t k = 0; k < spec->network.publish_n; k++) {
+        const struct published_port *p = &spec->network.publish[k];
+
+        ports[ret->ports_n++] = bytes_str(arena_printf(
+            l->mem, BYTES_FMT "%s%s->%s/%s", BYTES_ARG(p->address), p->address.len ? ":" : "",
+            range_text(l->mem, p->port ? p->port : assigned_port(l, s, p), p->more),
+            range_text(l->mem, p->inside, p->more), port_protocol_name(p->protocol)));
+    }
+    for (uint32_t k = 0; k < spec->container.mounts_n; k++) {
+        if (spec->container.mounts[k].kind == MOUNT_KIND_VOLUME)
+            volumes[ret->volumes_n++] = spec->container.mounts[k].volume;
+    }
+    ret->ports = ports;
+    ret->volumes = volumes;
+}
+
+static struct stack_service describe_service(const struct listing *l, const struct service *s,
+                                             const struct service_spec *spec)
+{
+    struct buf waits = {0};
+    struct progress p;
+
+    progress_look(&l->c->catalog, s, &p);
+    struct stack_service info = {.service = s->row.name,
+                                 .name = spec->stack.service,
+                                 .image = spec->container.image,
+                                 .digest = spec->container.digest,
+                                 .wanted = p.wanted,
+                                 .ready = p.well,
+                                 .settled = progress_settled(&l->c->catalog, s, &p)};
+
+    if (l->detailed && !info.settled) {
+        rollout_print_waits(&waits, l->place, l->c, l->t, s, &p);
+        info.blocked = find_block(l, s);
+    }
+    info.waits = wire_text_make(l->mem, buf_bytes(&waits), STACK_SERVICE_WAITS_MAX);
+    buf_deinit(&waits);
+    find_failure(l, s, &info);
+    info.state = bytes_str(state_of(&l->c->catalog, s, spec, &p, &info));
+    list_hosts(l, s, &info);
+    list_resources(l, s, spec, &info);
+    return info;
+}
+
+static struct stack_info describe_stack(const struct listing *l, const struct stack_row *row)
+{
+    struct stack_names names = stack_owned(l->t->state, STACK_SERVICE, row->name, l->mem);
+    struct stack_names volumes = stack_owned(l->t->state, STACK_VOLUME, row->name, l->mem);
+    struct stack_service *services = arena_array(l->mem, names.count, sizeof(*services));
+    struct stack_info info = {.name = row->name,
+                              .id = row->id,
+                              .origin = row->origin,
+                              .deployed_ms = row->deployed_ms,
+                              .deployed_by = row->deployed_by,
+                              .services = services,
+                              .volumes = volumes.items,
+                              .volumes_n = volumes.count < STACK_INFO_VOLUMES_MAX_ITEMS
+                                               ? volumes.count
+                                               : STACK_INFO_VOLUMES_MAX_ITEMS,
+                              .images = row->images,
+                              .images_n = l->detailed ? row->images_n : 0};
+
+    for (uint32_t k = 0; k < names.count && info.services_n < STACK_INFO_SERVICES_MAX_ITEMS; k++) {
+        const struct service *s = catalog_named(&l->c->catalog, names.items[k]);
+        const struct service_spec *spec = s ? service_spec(&l->c->catalog, s) : NULL;
+
+        if (spec && bytes_equal(spec->stack.name, row->name))
+            services[info.services_n++] = describe_service(l, s, spec);
+    }
+    return info;
+}
+
+void stack_requests_list(const struct place *place, const struct context *c, struct turn *t,
+                         const struct incoming *in)
+{
+    struct get_stacks request;
+    struct wire_error err;
+    struct arena mem = {0};
+    struct buf out = {0};
+
+    if (get_stacks_decode(&request, in->payload, /* mem= */ NULL, &err)) {
+        reply_bad(t, in, &err);
+        return;
+    }
+    struct tally tally = {.mem = &mem};
+    struct listing l = {place, c, t, &mem, .detailed = request.stack.len > 0, .tally = &tally};
+    struct stack_names names = l.detailed
+                                   ? (struct stack_names){&request.stack, 1}
+                                   : stack_owned(t->state, STACK_ITSELF, request.stack, &mem);
+    struct stack_info *stacks = arena_array(&mem, names.count, sizeof(*stacks));
+    struct stack_list answer = {.stacks = stacks};
+    struct stack_row row;
+
+    for (uint32_t k = 0; k < names.count && answer.stacks_n < STACK_LIST_STACKS_MAX_ITEMS; k++) {
+        if (stack_row_get(t->state, STACK_ITSELF, names.items[k], &row, &mem))
+            stacks[answer.stacks_n++] = describe_stack(&l, &row);
+    }
+    stack_list_encode(&out, &answer);
+    reply_send(t, in, WIRE_STACK_LIST, &out);
+    buf_deinit(&out);
+    arena_deinit(&mem);
+}
+
+/* ---- the plan ---- */
+
+#define PLAN_VOLUME_NAME_MAX 128 /* leaves room for other words in an item of plan_step.changes */
+
+struct changes {
+    struct bytes items[PLAN_STEP_CHANGES_MAX_ITEMS];
+    uint32_t count;
+};
+
+static void note(struct changes *all, const char *what)
+{
+    if (all->count < PLAN_STEP_CHANGES_MAX_ITEMS)
+        all->items[all->count++] = bytes_str(what);
+    else
+        all->items[all->count - 1] = bytes_str("and more");
+}
+
+static void compare_fields(struct changes *all, const struct wire_struct *type, const void *is,
+                           const void *next)
+{
+    for (uint32_t k = 0; k < type->fields_n; k++) {
+        const struct wire_field *f = &type->fields[k];
+
+        if (f->sub == &sealed_bundle_struct || wire_field_equal(f, is, next))
+            continue;
+        if (f->sub == &container_spec_struct || f->sub == &network_spec_struct)
+            compare_fields(all, f->sub, wire_field_at(f, is), wire_field_at(f, next));
+        else if (type != &bundle_struct || strcmp(f->name, "env") != 0)
+            note(all, f->name);
+    }
+}
+
+static void compare_variables(struct changes *all, const struct bundle *is,
+                              const struct bundle *next, struct arena *mem)
+{
+    for (uint32_t a = 0, b = 0; a < is->env_n || b < next->env_n;) {
+        int order = a == is->env_n     ? 1
+                    : b == next->env_n ? -1
+                                       : bytes_compare(is->env[a].name, next->env[b].name);
+        struct bytes name = order < 0 ? is->env[a].name : next->env[b].name;
+
+        if (order || !bytes_equal(is->env[a].value, next->env[b].value))
+            note(all, arena_printf(mem, "%s$" BYTES_FMT,
+                                   order < 0 ? "-"
+                                   : order   ? "+"
+                                             : "",
+                                   BYTES_ARG(name)));
+        a += order <= 0;
+        b += order >= 0;
+    }
+}
+
+/* Another seed changes the files in a volume, and not how it is mounted. It is noted here, and taken out of `next`. */
+static void compare_seeds(struct changes *all, const struct container_spec *is,
+                          struct container_spec *next, struct arena *mem)
+{
+    if (!next->mounts_n || next->mounts_n != is->mounts_n)
+        return;
+    struct mount_spec *mounts = arena_array(mem, next->mounts_n, sizeof(*mounts));
+    struct bytes noted = {0};
+
+    for (uint32_t k = 0; k < next->mounts_n; k++) {
+        struct mount_spec *m = &mounts[k];
+
+        *m = next->mounts[k];
+        if (!m->seed.len || !bytes_equal(m->volume, is->mounts[k].volume) ||
+            bytes_equal(m->seed, is->mounts[k].seed))
+            continue;
+        m->seed = is->mounts[k].seed;
+        if (!bytes_equal(noted, m->volume))
+            note(all, arena_printf(mem, "files in " BYTES_FMT,
+                                   BYTES_ARG(wire_text_clip(m->volume, PLAN_VOLUME_NAME_MAX))));
+        noted = m->volume;
+    }
+    next->mounts = mounts;
+}
+
+static bool has_ingress_name(const struct mesh_spec *mesh, struct bytes host)
+{
+    for (uint32_t k = 0; k < ingress_names_count(mesh); k++) {
+        if (ingress_name_equal(ingress_names_get(mesh, k).host, host))
+            return true;
+    }
+    return false;
+}
+
+/* A site goes offline by that, which "mesh" alone does not tell. */
+static void note_dropped_names(struct changes *all, const struct mesh_spec *is,
+                               const struct mesh_spec *next, struct arena *mem)
+{
+    for (uint32_t k = 0; k < ingress_names_count(is); k++) {
+        struct bytes host = ingress_names_get(is, k).host;
+
+        if (!has_ingress_name(next, host))
+            note(all, arena_printf(mem, "stops serving " BYTES_FMT,
+                                   BYTES_ARG(wire_text_clip(host, PLAN_VOLUME_NAME_MAX))));
+    }
+}
+
+static struct plan_step plan_service(const struct context *c, const struct turn *t,
+                                     const struct service_spec *spec, const struct bundle *bundle,
+                                     struct arena *mem)
+{
+    const struct service *s = catalog_named(&c->catalog, spec->name);
+    struct plan_step step = {.service = spec->stack.service, .action = PLAN_ACTION_CREATE};
+    struct changes *all = arena_alloc(mem, sizeof(*all));
+    struct bundle former;
+
+    if (!s)
+        return step;
+    const struct service_spec *is = service_spec(&c->catalog, s);
+    struct service_spec next = resize_kept(is, spec);
+
+    compare_seeds(all, &is->container, &next.container, mem);
+    compare_fields(all, &service_spec_struct, is, &next);
+    if (is->count == next.count && s->counted && s->count.count != next.count && !next.scale.max)
+        note(all, "count");
+    if (bundles_open(&former, c, t->state, is, mem)) {
+        note(all, "environment");
+    } else {
+        compare_fields(all, &bundle_struct, &former, bundle);
+        compare_variables(all, &former, bundle, mem);
+        bundles_wipe(&former);
+    }
+    note_dropped_names(all, &is->mesh, &spec->mesh, mem);
+    step.changes = all->items;
+    step.changes_n = all->count;
+    step.action = all->count          ? PLAN_ACTION_UPDATE
+                  : deploy_revives(s) ? PLAN_ACTION_START
+                                      : PLAN_ACTION_UNCHANGED;
+    return step;
+}
+
+static void answer_plan(const struct context *c, struct turn *t, const struct incoming *in,
+                        const struct deploy *d, struct arena *mem)
+{
+    const struct deployment *asked = d->request.deployment;
+    struct plan_step *steps =
+        arena_array(mem, d->request.specs_n + d->orphans.count, sizeof(*steps));
+    struct deploy_plan plan = {.steps = steps};
+    struct buf out = {0};
+
+    for (uint32_t k = 0; k < d->request.specs_n; k++)
+        steps[plan.steps_n++] = plan_service(c, t, &d->request.specs[k], &asked->bundles[k], mem);
+    for (uint32_t k = 0; k < d->orphans.count && plan.steps_n < DEPLOY_PLAN_STEPS_MAX_ITEMS; k++)
+        steps[plan.steps_n++] = (struct plan_step){
+            .service = service_spec(&c->catalog, catalog_named(&c->catalog, d->orphans.items[k]))
+                           ->stack.service,
+            .action = asked->remove_orphans ? PLAN_ACTION_REMOVE : PLAN_ACTION_ORPHAN};
+    deploy_plan_encode(&out, &plan);
+    reply_send(t, in, WIRE_DEPLOY_PLAN, &out);
+    buf_deinit(&out);
+}
+
+void stack_requests_plan(const struct context *c, struct turn *t, const struct incoming *in)
+{
+    struct validate_error why = {0};
+    struct arena mem = {0};
+    struct get_plan request;
+    struct wire_error err;
+    struct deploy d;
+
+    if (get_plan_decode(&request, in->payload, &mem, &err)) {
+        reply_bad(t, in, &err);
+        arena_deinit(&mem);
+        return;
+    }
+    struct apply apply = {
+        .specs = confining_apply(&c->catalog, t, in, request.specs, request.specs_n, &mem),
+        .specs_n = request.specs_n,
+        .deployment = &request.deployment};
+    struct ulid *ids = arena_array(&mem, apply.specs_n, sizeof(*ids));
+
+    for (uint32_t k = 0; k < apply.specs_n; k++) {
+        const struct service *s = catalog_named(&c->catalog, apply.specs[k].name);
+
+        ids[k] = s ? s->id : turn_ulid(t);
+    }
+    apply.specs = spec_claims_apply(
+        &(struct spec_claims){.catalog = &c->catalog, .turn = t, .who = in->rights, .mem = &mem},
+        apply.specs, apply.specs_n);
+    if (deploy_prepare(&d, c, t, in->rights, &apply, ids, &mem, &why))
+        answer_plan(c, t, in, &d, &mem);
+    else
+        turn_fail(t, in, FAIL_CODE_REJECTED, BYTES_FMT "%s%s", BYTES_ARG(why.service),
+                  why.service.len ? ": " : "", buf_cstr(&why.text));
+    deploy_deinit(&d);
+    buf_deinit(&why.text);
+    arena_deinit(&mem);
+}

@@ -1,0 +1,12 @@
+#ifndef KITH_CONTROL_STACK_REQUESTS_H
+#define KITH_CONTROL_STACK_REQUESTS_H
+/* The questions about stacks: `kith stacks`, `kith ps`, and the plan and progress of `kith deploy`. */
+#include "core/control/placement/place.h"
+
+/* Message get_stacks. */
+void stack_requests_list(const struct place *place, const struct context *c, struct turn *t,
+                         const struct incoming *in);
+/* Message get_plan. */
+void stack_requests_plan(const struct context *c, struct turn *t, const struct incoming *in);
+
+#endif

@@ -1,0 +1,12 @@
+#ifndef KITH_CONTROL_WHY_CLAIMS_H
+#define KITH_CONTROL_WHY_CLAIMS_H
+/* The lines of `kith why` about an ingress name or published port that a service has lost to an older claim. */
+#include "core/auth/authority.h"
+#include "core/control/catalog/catalog.h"
+#include "core/control/requests/lines.h"
+
+/* The winner is named only if `who`, which may be NULL, may see it. */
+void why_claims(struct lines *l, const struct catalog *c, const struct authority_subject *who,
+                const struct service *s);
+
+#endif

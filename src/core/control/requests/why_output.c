@@ -1,0 +1,231 @@
+#include "core/control/requests/why_output.h"
+
+#include "core/control/catalog/service_status.h"
+#include "core/control/catalog/versions.h"
+#include "core/control/common/check_text.h"
+#include "core/control/common/reply.h"
+#include "core/control/control_internal.h"
+#include "core/control/requests/lines.h"
+#include "lib/base/mem.h"
+
+struct source {
+    struct ulid instance, node;
+    struct bytes node_name;
+    uint64_t number; /* of the request to its host; 0: none is in flight */
+};
+
+struct why_wait {
+    struct why_wait *next;
+    uint64_t route, correlation;
+    kith_time until_us;
+    struct lines lines;
+    struct source sources[WHY_OUTPUT_INSTANCES];
+    uint32_t sources_n, pending;
+};
+
+static void wait_free(struct why_wait *w)
+{
+    lines_deinit(&w->lines);
+    mem_free(w);
+}
+
+void why_output_deinit(struct why_waits *waits)
+{
+    for (struct why_wait *w; (w = waits->first) != NULL; wait_free(w))
+        waits->first = w->next;
+}
+
+/* ---- lines ---- */
+
+/* Of the newest failed check that printed something. */
+static void add_output(struct why_wait *w, const struct source *s,
+                       const struct check_record *records, uint32_t count)
+{
+    for (const struct check_record *r = records; count > 0; r++, count--) {
+        if (r->ok || check_text_result(r->output, 1).len == r->output.len)
+            continue;
+        lines_add(&w->lines, "last failed %s check of %s: " BYTES_FMT, check_role_name(r->role),
+                  ulid_text(&s->instance).s, BYTES_ARG(r->output));
+        return;
+    }
+}
+
+static void add_missing(struct why_wait *w, const struct source *s, const char *why)
+{
+    lines_add(&w->lines, "the check output of %s is on " BYTES_FMT ", %s",
+              ulid_text(&s->instance).s, BYTES_ARG(s->node_name), why);
+}
+
+/* Also frees `w`. */
+static void respond(struct why_wait *w, struct turn *t)
+{
+    struct buf out = {0};
+
+    for (uint32_t k = 0; k < w->sources_n; k++) {
+        if (w->sources[k].number)
+            add_missing(w, &w->sources[k], "which did not respond in time");
+    }
+    why_encode(&out, &(struct why){.lines = w->lines.items, .lines_n = w->lines.count});
+    reply_either(t, w->route, w->correlation, /* forwarded= */ false, WIRE_WHY, &out);
+    buf_deinit(&out);
+    wait_free(w);
+}
+
+/* ---- requests ---- */
+
+static bool is_program(const struct check_spec *check)
+{
+    return check && check->kind == CHECK_KIND_EXEC;
+}
+
+static bool may_have_output(struct control *c, struct turn *t, const struct instance *i,
+                            struct arena *mem)
+{
+    const struct catalog *all = &c->context.catalog;
+
+    if (!i->service || !node_lives(all, instance_node(i)))
+        return false;
+    const struct service_spec *spec =
+        version_spec(t->state, &i->service->id, instance_spec(i), mem);
+
+    return spec &&
+           (is_program(&spec->check) || is_program(spec->startup) || is_program(spec->liveness));
+}
+
+static void request_report(struct control *c, struct turn *t, const struct incoming *in,
+                           struct source *s, struct bytes uri)
+{
+    struct ulid_text id = ulid_text(&s->instance);
+    struct buf inner = {0}, out = {0};
+
+    get_health_encode(&inner, &(struct get_health){.of = bytes_str(id.s)});
+    forward_encode(&out, &(struct forward){.kind = WIRE_GET_HEALTH,
+                                           .payload = buf_bytes(&inner),
+                                           .principal_kind = in->who.kind});
+    s->number = ++c->reads.last; /* `forwarded` is matched against the reads too */
+    post_send(t->post, t->out, uri, WIRE_FORWARD, buf_bytes(&out), s->number);
+    buf_deinit(&inner);
+    buf_deinit(&out);
+}
+
+static void add_source(struct control *c, struct turn *t, const struct incoming *in,
+                       struct why_wait *w, const struct instance *i)
+{
+    const struct catalog *all = &c->context.catalog;
+    const struct local *here = local_find(&c->locals, instance_id(i));
+    const struct member *host = members_get(all->members, instance_node(i));
+    struct bytes uri = host ? member_uri(host, ADDR_ROLE_BULK) : (struct bytes){0};
+    struct source *s = &w->sources[w->sources_n++];
+
+    *s = (struct source){.instance = *instance_id(i),
+                         .node = *instance_node(i),
+                         .node_name = arena_bytes(&w->lines.mem, node_name(all, instance_node(i)))};
+    if (here) {
+        add_output(w, s, check_log_read(&here->results, &w->lines.mem), here->results.count);
+    } else if (c->why_waits.count == WHY_OUTPUT_WAITS) {
+        add_missing(w, s, "and too many requests for it are in flight: try again");
+    } else if (uri.len && host->row && host->row->feature >= FEATURE_HEALTH &&
+               !ulid_equal(&s->node, &c->context.self)) {
+        request_report(c, t, in, s, uri);
+        w->pending++;
+    }
+}
+
+static void add_sources(struct control *c, struct turn *t, const struct incoming *in,
+                        struct why_wait *w, const struct service *s)
+{
+    const struct catalog *all = &c->context.catalog;
+    const struct instance *i;
+    uint32_t more = 0;
+
+    INSTANCES_FOREACH (i, service_instances(s)) {
+        if (!instance_placed(all, i) || (instance_healthy(all, i) && !i->young))
+            continue;
+        if (w->sources_n == WHY_OUTPUT_INSTANCES)
+            more++;
+        else if (may_have_output(c, t, i, &w->lines.mem))
+            add_source(c, t, in, w, i);
+    }
+    if (more)
+        lines_add(&w->lines, "`kith why INSTANCE` shows the check output of the other %u", more);
+}
+
+void why_output_answer(struct control *c, struct turn *t, const struct incoming *in,
+                       const struct lines *lines, const struct service *s,
+                       const struct instance *one)
+{
+    const struct service *of = s ? s : one->service;
+
+    if (!of || !of->known || !check_text_may_read(in, of->row.name)) {
+        lines_answer(lines, t, in);
+        return;
+    }
+    struct why_wait *w = mem_alloc(sizeof(*w));
+
+    w->route = in->route;
+    w->correlation = in->envelope->correlation;
+    w->until_us = t->now_us + WHY_OUTPUT_TIMEOUT;
+    for (uint32_t k = 0; k < lines->count; k++)
+        lines_add(&w->lines, BYTES_FMT, BYTES_ARG(lines->items[k]));
+    if (s)
+        add_sources(c, t, in, w, s);
+    else if (may_have_output(c, t, one, &w->lines.mem))
+        add_source(c, t, in, w, one);
+    if (!w->pending) {
+        lines_answer(&w->lines, t, in);
+        wait_free(w);
+        return;
+    }
+    w->next = c->why_waits.first;
+    c->why_waits.first = w;
+    c->why_waits.count++;
+    c->context.dirty = true; /* there is a new deadline */
+}
+
+/* ---- responses ---- */
+
+static void take_report(struct why_wait *w, struct source *s, struct bytes payload)
+{
+    struct forwarded response;
+    struct health_report report;
+    struct wire_error err;
+
+    if (forwarded_decode(&response, payload, &w->lines.mem, &err) == 0 &&
+        response.kind == WIRE_HEALTH_REPORT &&
+        health_report_decode(&report, response.payload, &w->lines.mem, &err) == 0)
+        add_output(w, s, report.results, report.results_n);
+    s->number = 0;
+    w->pending--;
+}
+
+bool why_output_forwarded(struct why_waits *waits, struct turn *t, const struct incoming *in)
+{
+    for (struct why_wait *w = waits->first; w; w = w->next) {
+        for (struct source *s = w->sources; s < w->sources + w->sources_n; s++) {
+            if (!s->number || s->number != in->envelope->correlation ||
+                in->who.kind != PRINCIPAL_KIND_NODE || !ulid_equal(&in->who.id, &s->node))
+                continue;
+            take_report(w, s, in->payload);
+            (void)why_output_settle(waits, t);
+            return true;
+        }
+    }
+    return false;
+}
+
+kith_time why_output_settle(struct why_waits *waits, struct turn *t)
+{
+    kith_time at_us = KITH_NEVER;
+
+    for (struct why_wait **link = &waits->first, *w; (w = *link) != NULL;) {
+        if (w->pending && t->now_us < w->until_us) {
+            at_us = kith_time_min(at_us, w->until_us);
+            link = &w->next;
+        } else {
+            *link = w->next;
+            waits->count--;
+            respond(w, t);
+        }
+    }
+    return at_us;
+}

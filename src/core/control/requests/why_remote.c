@@ -1,0 +1,90 @@
+#include "core/control/requests/why_remote.h"
+
+#include "core/control/endpoints/endpoint_set.h"
+#include "core/control/endpoints/lookups.h"
+#include "core/control/federation/bridge_permissions.h"
+#include "core/control/federation/bridge_state.h"
+#include "core/control/federation/exports.h"
+#include "core/control/federation/residency.h"
+
+/* What the residency rule says, and of what place the other cluster is. */
+static void say_kept(struct lines *l, const struct exports_why *why, const struct bridge *b)
+{
+    if (b->row.place.len)
+        lines_add(l,
+                  "the residency rule " BYTES_FMT " keeps it from " BYTES_FMT
+                  ", which is in " BYTES_FMT,
+                  BYTES_ARG(why->rule), BYTES_ARG(b->name), BYTES_ARG(b->row.place));
+    else
+        lines_add(l,
+                  "the residency rule " BYTES_FMT " keeps it from " BYTES_FMT
+                  ", which has no location: run `kith cluster place` there",
+                  BYTES_ARG(why->rule), BYTES_ARG(b->name));
+}
+
+/* Only some may call it by the mesh: no other cluster is among them (src/core/mesh/mesh_relay.c). */
+static bool is_locked(const struct context *c, struct bytes service)
+{
+    const struct service *s = catalog_find(&c->catalog, service);
+    const struct service_spec *spec = s ? service_spec(&c->catalog, s) : NULL;
+
+    return spec && spec->mesh.allow_n;
+}
+
+static void say_told(struct lines *l, const struct context *c, const struct turn *t,
+                     struct bytes service, const struct exports_why *why, const struct bridge *b)
+{
+    if (!why->told)
+        lines_add(l, "none of its endpoints is healthy and has an exported port");
+    else if (!bridge_state_any(t, c->catalog.members, b->name))
+        lines_add(l,
+                  "%u of its endpoints are exported, but " BYTES_FMT
+                  " is not connected: that cluster uses the last state it received",
+                  why->told, BYTES_ARG(b->name));
+    else if (is_locked(c, service))
+        lines_add(
+            l,
+            BYTES_FMT
+            " receives %u of its endpoints, but its calls through gateways are refused: `allow:` admits only services of this cluster",
+            BYTES_ARG(b->name), why->told);
+    else if (!bridge_may(&c->rolebook, b->name, ACCESS_RIGHT_WRITE, OBJECT_KIND_SERVICE, service))
+        lines_add(
+            l,
+            BYTES_FMT
+            " receives %u of its endpoints, but its calls through gateways are refused: its role lacks write on service:" BYTES_FMT,
+            BYTES_ARG(b->name), why->told, BYTES_ARG(service));
+    else
+        lines_add(l, BYTES_FMT " receives %u of its endpoints: nothing blocks it",
+                  BYTES_ARG(b->name), why->told);
+}
+
+bool why_remote(struct lines *l, const struct endpoint_set *ep, const struct context *c,
+                const struct turn *t, struct bytes service, struct bytes bridge)
+{
+    struct residency_row rules;
+    struct lookup_service s;
+    struct bridge b;
+
+    if (!bridge_rows_find(t, bridge, &b, &l->mem))
+        return false;
+    residency_read(t, &rules, &l->mem);
+    struct exports_why why = exports_explain(ep, c, &b, &rules, service, &l->mem);
+
+    if (!lookups_find(ep, c, service, &s, &l->mem))
+        lines_add(l, "there is no service " BYTES_FMT " here", BYTES_ARG(service));
+    else if (why.rule.len)
+        say_kept(l, &why, &b);
+    else if (!why.may)
+        lines_add(l,
+                  "it is not exported to " BYTES_FMT ": add `export: " BYTES_FMT
+                  "` to its file, or name it with --export when you create the bridge",
+                  BYTES_ARG(bridge), BYTES_ARG(bridge));
+    else if (!bridge_may(&c->rolebook, bridge, ACCESS_RIGHT_SEE, OBJECT_KIND_SERVICE, service))
+        lines_add(l,
+                  "it is exported, but the role " ROLEBOOK_BRIDGE BYTES_FMT
+                  " lacks see on service:" BYTES_FMT,
+                  BYTES_ARG(bridge), BYTES_ARG(service));
+    else
+        say_told(l, c, t, service, &why, &b);
+    return true;
+}

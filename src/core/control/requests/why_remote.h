@@ -1,0 +1,13 @@
+#ifndef KITH_CONTROL_WHY_REMOTE_H
+#define KITH_CONTROL_WHY_REMOTE_H
+/* The output of `kith why-not SERVICE@CLUSTER`: why another cluster cannot discover a service of this one. */
+#include "core/control/common/context.h"
+#include "core/control/requests/lines.h"
+
+struct endpoint_set;
+
+/* False: there is no such bridge. */
+bool why_remote(struct lines *l, const struct endpoint_set *ep, const struct context *c,
+                const struct turn *t, struct bytes service, struct bytes bridge);
+
+#endif

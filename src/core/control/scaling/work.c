@@ -1,0 +1,139 @@
+#include "core/control/scaling/work.h"
+
+#include "lib/base/arena.h"
+
+#define PROCESSOR  1000u   /* thousandths */
+#define WEIGHT_MAX 100000u /* so that the products of thousands of hosts fit */
+
+struct sight {
+    const struct service_spec *spec;
+    struct bytes instances, service; /* what names of their series begin with */
+    uint64_t busy;
+    uint64_t requests, p50_us; /* of the series that are being gone through */
+    bool slow, any;
+};
+
+static struct bytes behind(struct bytes series, struct bytes begin)
+{
+    return bytes_starts(series, begin) ? bytes_of(series.data + begin.len, series.len - begin.len)
+                                       : (struct bytes){0};
+}
+
+/* What follows the last slash. */
+static struct bytes last_part(struct bytes series)
+{
+    size_t at = series.len;
+
+    while (at > 0 && series.data[at - 1] != '/')
+        at--;
+    return bytes_of(series.data + at, series.len - at);
+}
+
+static void see_cpu(struct sight *s, uint64_t percent)
+{
+    uint64_t given = s->spec->resources.cpu_millis ? s->spec->resources.cpu_millis : PROCESSOR;
+
+    s->busy += percent / 100 * PROCESSOR / given;
+    s->any = true;
+}
+
+/* Requests, then what half and 95 of 100 of them took at most: in this order they are told. The mean lies so far
+ * between, for requests that all take the same as for those that take any time. */
+static void see_requests(struct sight *s, struct bytes figure, uint64_t value)
+{
+    uint64_t at_once = s->spec->scale.at_once ? s->spec->scale.at_once : 1;
+
+    if (bytes_equal_str(figure, "requests")) {
+        s->requests = value;
+        s->p50_us = 0;
+        s->any = true;
+        s->busy += value > 0; /* somebody asks for it */
+    } else if (bytes_equal_str(figure, "latency_p50")) {
+        s->p50_us = value;
+    } else if (bytes_equal_str(figure, "latency_p95")) {
+        uint64_t mean_us = s->p50_us + (value > s->p50_us ? (value - s->p50_us) * 13 / 100 : 0);
+
+        if (s->requests && s->p50_us)
+            s->busy += s->requests * mean_us / 1000000 / at_once;
+        s->slow = s->slow || (s->spec->scale.by == SCALE_BY_LATENCY && s->requests &&
+                              value > s->spec->sla.latency_p95_ms * UINT64_C(1000));
+    }
+}
+
+static void see(struct sight *s, const struct metric_value *f)
+{
+    bool meshed = s->spec->mesh.kind != MESH_KIND_NONE, by_cpu = s->spec->scale.by == SCALE_BY_CPU;
+    struct bytes rest = behind(f->series, meshed && !by_cpu ? s->service : s->instances);
+    struct bytes figure = last_part(rest);
+
+    /* Where it runs, and is not called through the mesh, there is nothing to do: that is known, too. */
+    s->any = s->any || (meshed && behind(f->series, s->instances).len);
+
+    if (!rest.len || f->value == METRIC_UNKNOWN)
+        return;
+    if (!by_cpu)
+        see_requests(s, figure, f->value);
+    else if (bytes_equal_str(figure, "cpu"))
+        see_cpu(s, f->starting ? 0 : f->value);
+}
+
+bool work_seen(const struct service_spec *spec, const struct metric_value *figures, uint32_t n,
+               uint64_t *ret_busy, bool *ret_slow)
+{
+    struct arena mem = {0};
+    struct sight sight = {
+        .spec = spec,
+        .instances =
+            bytes_str(arena_printf(&mem, "instance/" BYTES_FMT "/", BYTES_ARG(spec->name))),
+        .service = bytes_str(arena_printf(&mem, "service/" BYTES_FMT "/", BYTES_ARG(spec->name)))};
+
+    for (uint32_t i = 0; i < n; i++)
+        see(&sight, &figures[i]);
+    *ret_busy = sight.busy;
+    *ret_slow = sight.slow;
+    arena_deinit(&mem);
+    return sight.any;
+}
+
+void work_add(struct work_sum *sum, uint64_t busy, uint32_t ceiling)
+{
+    uint64_t weight = busy < WEIGHT_MAX ? busy : WEIGHT_MAX;
+
+    if (!ceiling) {
+        sum->plain += busy;
+        return;
+    }
+    sum->bounded += busy;
+    sum->ceilings += weight * ceiling;
+    sum->weights += weight;
+}
+
+uint64_t work_total(const struct work_sum *sum)
+{
+    uint64_t ceiling = sum->weights ? sum->ceilings / sum->weights : 0;
+
+    return sum->plain + (sum->bounded < ceiling ? sum->bounded : ceiling);
+}
+
+struct instance_size work_needs(const struct service_spec *spec, const struct metric_value *figures,
+                                uint32_t n)
+{
+    struct arena mem = {0};
+    struct bytes instances =
+        bytes_str(arena_printf(&mem, "instance/" BYTES_FMT "/", BYTES_ARG(spec->name)));
+    struct instance_size ret = {0};
+
+    for (uint32_t i = 0; i < n; i++) {
+        struct bytes figure = last_part(behind(figures[i].series, instances));
+        uint64_t value = figures[i].value, cpu = value * PROCESSOR / 100000;
+
+        if (value == METRIC_UNKNOWN)
+            continue;
+        if (bytes_equal_str(figure, METRIC_NEEDS "cpu") && cpu > ret.cpu_millis)
+            ret.cpu_millis = cpu;
+        else if (bytes_equal_str(figure, METRIC_NEEDS "memory") && value > ret.memory_bytes)
+            ret.memory_bytes = value;
+    }
+    arena_deinit(&mem);
+    return ret;
+}

@@ -1,0 +1,36 @@
+#ifndef KITH_CONTROL_WORK_H
+#define KITH_CONTROL_WORK_H
+/*
+ * Computes the load of a service with `scale:` from the metrics in the history, in thousandths of a fully busy
+ * instance.
+ *
+ *   by cpu       the CPU that its instances use, divided by what one reserves (resources.cpu; default one CPU). An
+ *                instance that is starting does not count
+ *   by requests  the request rate times the duration of a request, which is the number in flight. From the mesh for a
+ *   and latency  service with `mesh:`, otherwise as its applications report. For a service that is being scaled, the
+ *                mesh has a better estimate (core/mesh/concurrency.h), which demand.h uses instead
+ */
+#include "core/control/scaling/resizing.h"
+#include "core/wire/gen/service.h"
+#include "core/wire/wire_metric.h"
+
+/* Of the figures of one host: those of one thing stand together, as the host tells them. `slow`: it takes longer than
+ * its sla promises. False: none of them is about it. */
+bool work_seen(const struct service_spec *spec, const struct metric_value *figures, uint32_t n,
+               uint64_t *ret_busy, bool *ret_slow);
+
+struct work_sum {            /* of the reports of several hosts; a zeroed one is empty */
+    uint64_t plain, bounded; /* without a ceiling, and with one */
+    uint64_t ceilings, weights;
+};
+
+/* `ceiling` as in core/mesh/concurrency.h; 0: none. */
+void work_add(struct work_sum *sum, uint64_t busy, uint32_t ceiling);
+/* The sum, limited by the mean of the ceilings. Each ceiling counts in proportion to its host's load. */
+uint64_t work_total(const struct work_sum *sum);
+
+/* The most that one of its instances on that host needs, by what it used. */
+struct instance_size work_needs(const struct service_spec *spec, const struct metric_value *figures,
+                                uint32_t n);
+
+#endif

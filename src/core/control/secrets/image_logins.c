@@ -1,0 +1,46 @@
+#include "core/control/secrets/image_logins.h"
+
+#include "core/auth/authority.h"
+#include "core/control/common/image_rows.h"
+#include "core/control/secrets/keyring.h"
+#include "core/wire/image_reference.h"
+#include "core/wire/registry_login.h"
+
+struct bytes image_logins_choose(const struct turn *t, const struct incoming *in,
+                                 struct bytes service, struct bytes image, struct arena *mem)
+{
+    struct bytes registry = registry_login_registry(image);
+    struct secret_row row;
+
+    for (size_t len = service.len + 1; registry.len && len-- > 0;) {
+        if (len && len < service.len && service.data[len] != '-')
+            continue;
+        struct bytes name = registry_login_secret(bytes_of(service.data, len), registry, mem);
+        struct access_object secret = {.kind = OBJECT_KIND_SECRET, .name = name};
+
+        if (keyring_secret(&row, t->state, name) &&
+            (!in || !in->rights || may(in->rights, ACCESS_RIGHT_READ, secret, /* why= */ NULL)))
+            return name;
+    }
+    return (struct bytes){0};
+}
+
+void image_logins_assign(const struct catalog *c, const struct turn *t, const struct incoming *in,
+                         struct service_spec *spec, struct arena *mem)
+{
+    struct container_spec *next = &spec->container;
+    const struct service *s = next->image.len ? catalog_named(c, spec->name) : NULL;
+    const struct service_spec *is = s ? service_spec(c, s) : NULL;
+    struct image_row row;
+
+    if (next->login.len || members_feature(c->members) < FEATURE_IMAGES)
+        return;
+    if (is && bytes_equal(is->container.image, next->image) &&
+        bytes_equal(is->container.digest, next->digest) &&
+        (is->container.login.len ||
+         image_rows_find(c, t, image_reference_of(&is->container, mem), &row, mem)))
+        next->login = arena_bytes(mem, is->container.login);
+    /* A batch's step has no payload and no rights: its login was chosen for the submitter. */
+    else if (in && in->payload.len)
+        next->login = image_logins_choose(t, in, spec->name, next->image, mem);
+}

@@ -1,0 +1,142 @@
+#include "core/control/secrets/keyring.h"
+
+#include <assert.h>
+#include <stddef.h>
+#include <string.h>
+
+/* Boxes that are looked at on the way from a retired key to a held one. Secrets are sealed to the newest key within
+ * seconds, so only what was set behind a cut, or comes out of a backup, has a way to go. */
+#define STEPS_MAX 1024u
+
+static_assert(sizeof(struct keyring_place) == 65, "it is the key of a row as it lies in memory");
+
+bool keyring_is_before(const struct sealing_key *a, const struct sealing_key *b)
+{
+    if (a->generation != b->generation)
+        return a->generation < b->generation;
+    return key32_compare(&a->public_key, &b->public_key) < 0;
+}
+
+struct bytes keyring_row_key(const struct keyring_place *place)
+{
+    return bytes_of(place, sizeof(*place));
+}
+
+/* Neither struct has lists, so nothing that is decoded lies in the arena. */
+static bool decode(void *ret, const struct wire_struct *type, struct bytes value)
+{
+    struct arena mem = {0};
+    struct wire_error err;
+    bool good = wire_decode(ret, type, value, &mem, &err) == 0;
+
+    arena_deinit(&mem);
+    return good;
+}
+
+static bool read_box(struct keyring_box *ret, const struct row *row)
+{
+    struct sealing_key_row says;
+
+    if (row->key.len != sizeof(ret->place) || !decode(&says, &sealing_key_row_struct, row->value))
+        return false;
+    memcpy(&ret->place, row->key.data, sizeof(ret->place));
+    ret->of = (struct sealing_key){says.generation, ret->place.key};
+    ret->box = says.box;
+    return true;
+}
+
+bool keyring_walk(const struct state *s, struct row *row, struct keyring_box *ret)
+{
+    while (state_walk(s, TABLE_ID_SEALING_KEY, row)) {
+        if (read_box(ret, row) && ret->place.holder == KEYRING_HOST)
+            return true;
+    }
+    return false;
+}
+
+bool keyring_is_held(const struct state *s, const struct key32 *key, const struct key32 *host)
+{
+    struct keyring_place place = {KEYRING_HOST, *key, *host};
+    struct row row;
+
+    return state_look(s, TABLE_ID_SEALING_KEY, keyring_row_key(&place), &row);
+}
+
+/* `ret` may be `with`. */
+static bool open_box(struct curve_pair *ret, const struct keyring_box *b,
+                     const struct curve_pair *with)
+{
+    struct key32 secret;
+
+    if (!sealed_key_open(&secret, b->box, with))
+        return false;
+    keys_curve_pair_from_secret(ret, &secret);
+    keys_wipe(&secret, sizeof(secret));
+    return keys_equal(&ret->public_key, &b->place.key);
+}
+
+struct search {
+    const struct state *state;
+    const struct curve_pair *own;
+    uint32_t steps;
+};
+
+static bool open_own(struct curve_pair *ret, const struct search *s, const struct key32 *key)
+{
+    struct keyring_place place = {KEYRING_HOST, *key, s->own->public_key};
+    struct keyring_box b;
+    struct row row;
+
+    return state_look(s->state, TABLE_ID_SEALING_KEY, keyring_row_key(&place), &row) &&
+           read_box(&b, &row) && open_box(ret, &b, s->own);
+}
+
+static bool open_retired(struct curve_pair *ret, struct search *s, const struct key32 *key)
+{
+    struct keyring_place place = {.holder = KEYRING_LATER_KEY, .key = *key};
+    struct bytes prefix = bytes_of(&place, offsetof(struct keyring_place, to));
+    const struct row *row = state_first(s->state, TABLE_ID_SEALING_KEY, prefix);
+
+    for (; row && s->steps < STEPS_MAX; row = state_next(s->state, row, prefix)) {
+        struct keyring_box b;
+
+        s->steps++;
+        if (read_box(&b, row) &&
+            (open_own(ret, s, &b.place.to) || open_retired(ret, s, &b.place.to)) &&
+            open_box(ret, &b, ret))
+            return true;
+    }
+    return false;
+}
+
+bool keyring_open(struct curve_pair *ret, const struct state *s, const struct curve_pair *own,
+                  const struct key32 *key)
+{
+    struct search search = {.state = s, .own = own};
+
+    return open_own(ret, &search, key) || open_retired(ret, &search, key);
+}
+
+bool keyring_open_retired(struct curve_pair *ret, const struct state *s,
+                          const struct curve_pair *own, const struct key32 *key)
+{
+    return open_retired(ret, &(struct search){.state = s, .own = own}, key);
+}
+
+bool keyring_secret(struct secret_row *ret, const struct state *s, struct bytes name)
+{
+    struct row row;
+
+    return state_look(s, TABLE_ID_SECRET, name, &row) && decode(ret, &secret_row_struct, row.value);
+}
+
+bool keyring_value_key(struct key32 *ret, const struct state *s, const struct curve_pair *own,
+                       const struct secret_row *secret)
+{
+    struct curve_pair pair;
+    bool opens =
+        keyring_open(&pair, s, own, &secret->sealed_to) && sealed_key_open(ret, secret->key, &pair);
+
+    keys_wipe(&pair, sizeof(pair));
+    return opens;
+}

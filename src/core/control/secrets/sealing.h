@@ -1,0 +1,55 @@
+#ifndef KITH_CONTROL_SEALING_H
+#define KITH_CONTROL_SEALING_H
+/*
+ * Keeps secrets sealed to the current hosts, without a leader.
+ *
+ * Each value has a key of its own, which is sealed to a sealing key, which is sealed to each host (keyring.h). So a
+ * host that joins costs one small row, however many secrets there are, and sealing again never opens a value.
+ *
+ * A host uses the latest sealing key that it holds. Of the live hosts that hold it, the one with the lowest id does the
+ * following. The next one takes over if that has not happened after SEALING_TURN, and so on:
+ *
+ * - If a forgotten or revoked host holds the key, a new key is created. A host that is dead or has left may return,
+ *   and stays a holder.
+ * - Every admitted host gets a box with the key. The boxes of removed hosts are deleted.
+ * - Secrets that are sealed to earlier keys are sealed to this one.
+ *
+ * Each side of a partition may create a key; afterwards the later one wins, and the other is retired. Nothing is lost,
+ * since only a host itself deletes its box, and only when a later key opens the same secrets for it.
+ *
+ * Without keys (--insecure) all hosts use one key that anyone can derive. Nothing is done while there are no secrets.
+ */
+#include "core/control/common/context.h"
+#include "core/control/secrets/keyring.h"
+
+#define SEALING_DELAY (100 * KITH_MS) /* rows that belong together have come by then */
+#define SEALING_TURN  (3 * KITH_SEC)
+#define SEALING_BOXES 128u /* made in one step: about 20 ms, in which the peer hears nobody */
+/* How long a retired key can be opened by the one after it. */
+#define SEALING_RETIRED (90 * 24 * KITH_HOUR)
+
+struct sealing {
+    kith_time at_us;    /* when to look; 0: nothing has changed */
+    kith_time since_us; /* since when something is to be done; 0: nothing is */
+    bool insecure;
+};
+
+/* Sets the context's own key. */
+void sealing_start(struct sealing *s, struct context *c, const struct turn *t,
+                   const struct event_start *start);
+/* Any row that has changed. */
+void sealing_row(struct sealing *s, struct context *c, const struct turn *t, const struct row *row);
+/* Returns when it is to be called again. */
+kith_time sealing_settle(struct sealing *s, const struct context *c, struct turn *t);
+
+/* Writes a secret, with the key of its value sealed to a sealing key that no former host holds. That is made, and given
+ * to the members, if need be. Of `secret` the value and who set it when are taken. 0, or as state_put(). */
+int sealing_put(const struct context *c, struct turn *t, struct bytes name,
+                struct secret_row secret, const struct key32 *value_key);
+/* Opens a secret's value into mem. Returns NULL, or the end of a sentence that says why it cannot be opened. */
+const char *sealing_open(struct bytes *ret, const struct context *c, const struct state *state,
+                         struct bytes name, struct arena *mem);
+/* As state_delete(). */
+int sealing_delete(struct turn *t, struct bytes name);
+
+#endif

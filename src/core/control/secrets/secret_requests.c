@@ -1,0 +1,241 @@
+#include "core/control/secrets/secret_requests.h"
+
+#include "core/control/catalog/certificate_rows.h"
+#include "core/control/catalog/telemetry_rows.h"
+#include "core/control/common/reply.h"
+#include "lib/base/name_syntax.h"
+
+#define NAMED_MAX 3 /* services that a message names */
+
+struct users {
+    struct bytes names[SECRET_INFO_SERVICES_MAX_ITEMS];
+    uint32_t n;
+};
+
+static void find_users(struct users *ret, const struct context *c, struct bytes name)
+{
+    struct service *s;
+
+    ret->n = 0;
+    SERVICES_FOREACH(s, &c->catalog)
+    {
+        const struct service_spec *spec =
+            s->known && s->row.desired != DESIRED_REMOVED ? service_spec(&c->catalog, s) : NULL;
+        bool uses = spec && bytes_equal(spec->mesh.certificate, name);
+
+        if (spec && spec->backup)
+            uses = uses || bytes_equal(spec->backup->password, name) ||
+                   bytes_equal(spec->backup->credentials, name);
+        for (uint32_t k = 0; spec && k < spec->secrets_n; k++)
+            uses = uses || bytes_equal(spec->secrets[k].name, name);
+        for (uint32_t k = 0; spec && k < spec->container.mounts_n; k++)
+            uses = uses || bytes_equal(spec->container.mounts[k].secret, name);
+        if (uses && ret->n < SECRET_INFO_SERVICES_MAX_ITEMS)
+            ret->names[ret->n++] = s->row.name;
+    }
+}
+
+static void print_users(struct buf *out, const struct users *u)
+{
+    for (uint32_t k = 0; k < u->n && k < NAMED_MAX; k++)
+        buf_printf(out, "%s" BYTES_FMT, k ? ", " : "", BYTES_ARG(u->names[k]));
+    if (u->n > NAMED_MAX)
+        buf_str(out, " and others");
+}
+
+/* ---- list ---- */
+
+/* Nearly all secrets are sealed to one key, so the last count is kept. */
+struct holders {
+    struct key32 key;
+    uint32_t n;
+};
+
+static uint32_t count_holders(struct holders *last, const struct context *c, const struct turn *t,
+                              const struct key32 *key)
+{
+    struct keyring_box b;
+
+    if (keys_equal(&last->key, key))
+        return last->n;
+    *last = (struct holders){.key = *key};
+    for (struct row row = {0}; keyring_walk(t->state, &row, &b);) {
+        struct bytes host = bytes_of(b.place.to.b, sizeof(b.place.to.b));
+        struct row admission;
+
+        last->n += keys_equal(&b.place.key, key) &&
+                   (keys_equal(&b.place.to, &c->own_key.public_key) ||
+                    state_look(t->state, TABLE_ID_ADMISSION, host, &admission));
+    }
+    return last->n;
+}
+
+static uint32_t count_secrets(const struct turn *t)
+{
+    uint32_t n = 0;
+
+    for (struct row row = {0}; state_walk(t->state, TABLE_ID_SECRET, &row);)
+        n += label_ok(row.key); /* the others are Kith's own */
+    return n;
+}
+
+static void list(const struct sealing *s, const struct context *c, struct turn *t,
+                 const struct incoming *in, struct arena *mem)
+{
+    struct secret_info *all = arena_array(mem, count_secrets(t), sizeof(*all));
+    struct secret_list says = {.secrets = all, .seal_to = c->own_key.public_key};
+    struct holders last = {0};
+    struct secret_row secret;
+    struct buf out = {0};
+    struct users users;
+
+    for (struct row row = {0}; says.secrets_n < SECRET_LIST_SECRETS_MAX_ITEMS &&
+                               state_walk(t->state, TABLE_ID_SECRET, &row);) {
+        if (!label_ok(row.key) || !keyring_secret(&secret, t->state, row.key))
+            continue;
+        find_users(&users, c, row.key);
+        struct bytes *names = arena_array(mem, users.n, sizeof(*names));
+
+        for (uint32_t k = 0; k < users.n; k++)
+            names[k] = users.names[k];
+        all[says.secrets_n++] = (struct secret_info){
+            .name = row.key,
+            .set_ms = secret.set_ms,
+            .set_by = secret.set_by,
+            .services = names,
+            .services_n = users.n,
+            .hosts = s->insecure ? (uint32_t)members_alive(c->catalog.members)
+                                 : count_holders(&last, c, t, &secret.sealed_to)};
+    }
+    secret_list_encode(&out, &says);
+    reply_send(t, in, WIRE_SECRET_LIST, &out);
+    buf_deinit(&out);
+}
+
+/* ---- set and rm ---- */
+
+static void answer(struct turn *t, const struct incoming *in, int written, const struct buf *text)
+{
+    struct buf out = {0};
+
+    done_encode(&out, &(struct done){.text = buf_bytes(text)});
+    if (written != 0)
+        turn_fail(t, in, FAIL_CODE_NOT_READY,
+                  "this host cannot write now (is its clock right?): use another host");
+    else
+        turn_reply(t, in, WIRE_DONE, buf_bytes(&out), state_unstored(t->state));
+    buf_deinit(&out);
+}
+
+/* NULL: nothing. */
+static const char *why_not_set(const struct context *c, const struct turn *t, struct bytes name)
+{
+    if (!label_ok(name))
+        return "a secret's name has 1 to 63 lower case letters, digits and inner hyphens";
+    if (members_feature(c->catalog.members) < FEATURE_SECRETS)
+        return "hosts with an earlier version of Kith do not support secrets: upgrade them first";
+    if (!state_get(t->state, TABLE_ID_SECRET, name) &&
+        count_secrets(t) >= SECRET_LIST_SECRETS_MAX_ITEMS)
+        return "a cluster has 4096 secrets at most: remove one first";
+    return NULL;
+}
+
+static void set(const struct sealing *s, const struct context *c, struct turn *t,
+                const struct incoming *in, const struct put_secret *request)
+{
+    const char *wrong = why_not_set(c, t, request->name);
+    struct secret_row secret = {.value = request->value, .set_ms = t->wall_us / KITH_MS};
+    struct buf text = {0};
+    struct users users;
+    struct key32 key;
+
+    if (!wrong && !sealed_key_open(&key, request->key, &c->own_key))
+        wrong = "the secret was sealed for a different host: set it again";
+    if (wrong) {
+        turn_fail(t, in, FAIL_CODE_REJECTED, "%s", wrong);
+        return;
+    }
+    if (in->who.name.len <= SECRET_ROW_SET_BY_MAX)
+        secret.set_by = in->who.name;
+    find_users(&users, c, request->name);
+    buf_printf(&text, "the secret " BYTES_FMT " is set", BYTES_ARG(request->name));
+    if (users.n) {
+        buf_str(&text, "; running instances keep the previous value until `kith restart`: ");
+        print_users(&text, &users);
+    }
+    if (s->insecure)
+        buf_str(&text, ". This cluster runs with --insecure and has no keys, so anybody who can "
+                       "read its registry can open its secrets");
+    answer(t, in, sealing_put(c, t, request->name, secret, &key), &text);
+    keys_wipe(&key, sizeof(key));
+    buf_deinit(&text);
+}
+
+static const struct login_row *issuer_using(const struct context *c, struct bytes name)
+{
+    const struct rolebook_entry *e = rolebook_first(&c->rolebook, TABLE_ID_LOGIN);
+
+    while (e && !bytes_equal(e->login.client_secret, name))
+        e = rolebook_next(e);
+    return e ? &e->login : NULL;
+}
+
+static void drop(const struct context *c, struct turn *t, const struct incoming *in,
+                 struct bytes name)
+{
+    const struct login_row *issuer = issuer_using(c, name);
+    struct buf text = {0};
+    struct users users;
+
+    find_users(&users, c, name);
+    if (!label_ok(name) || !state_get(t->state, TABLE_ID_SECRET, name)) {
+        turn_fail(t, in, FAIL_CODE_NOT_FOUND,
+                  "there is no secret " BYTES_FMT ": `kith secret list` lists them",
+                  BYTES_ARG(name));
+    } else if (certificate_settings_use_secret(t->state, name)) {
+        turn_fail(t, in, FAIL_CODE_REJECTED,
+                  "the secret " BYTES_FMT
+                  " is used by the DNS challenge: change that with `kith certs dns` first",
+                  BYTES_ARG(name));
+    } else if (telemetry_rows_use_secret(t->state, name)) {
+        turn_fail(
+            t, in, FAIL_CODE_REJECTED,
+            "the secret " BYTES_FMT
+            " is the value of a telemetry header: change that with `kith telemetry set` first",
+            BYTES_ARG(name));
+    } else if (issuer) {
+        turn_fail(t, in, FAIL_CODE_REJECTED,
+                  "the secret " BYTES_FMT " is used by the issuer " BYTES_FMT
+                  ": change or remove the issuer first",
+                  BYTES_ARG(name), BYTES_ARG(issuer->name));
+    } else if (users.n) {
+        print_users(&text, &users);
+        turn_fail(t, in, FAIL_CODE_REJECTED,
+                  "the secret " BYTES_FMT " is used by %s: remove it from the service file first",
+                  BYTES_ARG(name), buf_cstr(&text));
+    } else {
+        buf_printf(&text, "the secret " BYTES_FMT " is removed", BYTES_ARG(name));
+        answer(t, in, sealing_delete(t, name), &text);
+    }
+    buf_deinit(&text);
+}
+
+void secret_request(const struct sealing *s, const struct context *c, struct turn *t,
+                    const struct incoming *in)
+{
+    struct arena mem = {0};
+    struct wire_error err;
+    struct put_secret put;
+    struct drop_secret rm;
+    uint32_t kind = in->envelope->kind;
+
+    if (kind == WIRE_GET_SECRETS)
+        list(s, c, t, in, &mem);
+    else if (kind == WIRE_PUT_SECRET && put_secret_decode(&put, in->payload, &mem, &err) == 0)
+        set(s, c, t, in, &put);
+    else if (kind == WIRE_DROP_SECRET && drop_secret_decode(&rm, in->payload, &mem, &err) == 0)
+        drop(c, t, in, rm.name);
+    else
+        reply_bad(t, in, &err);
+    arena_deinit(&mem);
+}

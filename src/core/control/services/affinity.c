@@ -1,0 +1,118 @@
+#include "core/control/services/affinity.h"
+
+#include "core/control/catalog/mentions.h"
+#include "core/control/catalog/names.h"
+#include "core/control/services/references.h"
+
+const struct service_spec *affinity_find(const struct affinity_view *v, struct bytes name)
+{
+    const struct service *s = catalog_find(v->catalog, name);
+    struct bytes present = s ? s->row.name : name;
+
+    for (uint32_t k = 0; k < v->applied_n; k++) {
+        if (bytes_equal(v->applied[k].name, present))
+            return &v->applied[k];
+    }
+    return s && s->row.desired != DESIRED_REMOVED ? service_spec(v->catalog, s) : NULL;
+}
+
+bool affinity_is_used(const struct catalog *c)
+{
+    return mentions_all_rules(c) != NULL;
+}
+
+bool affinity_concerns(const struct catalog *c, const struct service *s)
+{
+    return affinity_is_used(c) &&
+           (s->rules_n || affinity_next_namer(c, &(struct affinity_namers){.name = s->row.name}));
+}
+
+bool affinity_says(const struct catalog *c, const struct service_spec *spec,
+                   enum affinity_kind kind, struct bytes name)
+{
+    for (uint32_t k = 0; k < spec->affinity_n; k++) {
+        if (spec->affinity[k].kind == kind &&
+            references_are_one(c, spec->affinity[k].service, name))
+            return true;
+    }
+    return false;
+}
+
+bool affinity_clash(const struct catalog *c, const struct service_spec *a,
+                    const struct service_spec *b)
+{
+    return affinity_says(c, a, AFFINITY_KIND_NOT_WITH, b->name) ||
+           affinity_says(c, b, AFFINITY_KIND_NOT_WITH, a->name);
+}
+
+const struct service *affinity_next_namer(const struct catalog *c, struct affinity_namers *n)
+{
+    const struct service *named = catalog_find(c, n->name);
+
+    if (!n->begun)
+        n->at = mentions_first_rule(c, named ? named->row.name : n->name);
+    else if (n->at)
+        n->at = mentions_next(n->at);
+    n->begun = true;
+    while (!n->at && named && names_next_former(c, &named->id, &n->former)) {
+        if (!bytes_equal(n->former, named->row.name))
+            n->at = mentions_first_rule(c, n->former);
+    }
+    return n->at ? n->at->service : NULL;
+}
+
+bool affinity_group_has(const struct catalog *c, const struct affinity_group *g, struct bytes name)
+{
+    for (uint32_t k = 0; k < g->count; k++) {
+        if (references_are_one(c, g->members[k]->name, name))
+            return true;
+    }
+    return false;
+}
+
+static void add_member(const struct affinity_view *v, struct affinity_group *g,
+                       const struct service_spec *namer, struct bytes name)
+{
+    if (references_are_one(v->catalog, g->members[0]->name, name))
+        g->circle = namer->name;
+    const struct service_spec *spec =
+        affinity_group_has(v->catalog, g, name) ? NULL : affinity_find(v, name);
+
+    if (spec && g->count == AFFINITY_GROUP_MAX)
+        g->too_many = true;
+    else if (spec)
+        g->members[g->count++] = spec;
+}
+
+/* `preferred`: along near and not_near, too. */
+static void gather(const struct affinity_view *v, const struct service_spec *spec, bool preferred,
+                   struct affinity_group *ret)
+{
+    *ret = (struct affinity_group){.members = {spec}, .count = 1};
+    for (uint32_t k = 0; k < ret->count && !ret->too_many; k++) {
+        const struct service_spec *member = ret->members[k];
+
+        for (uint32_t j = 0; j < member->affinity_n; j++) {
+            enum affinity_kind kind = member->affinity[j].kind;
+
+            if (kind == AFFINITY_KIND_WITH || (preferred && kind != AFFINITY_KIND_NOT_WITH))
+                add_member(v, ret, member, member->affinity[j].service);
+        }
+    }
+}
+
+void affinity_group(const struct affinity_view *v, const struct service_spec *spec,
+                    struct affinity_group *ret)
+{
+    gather(v, spec, /* preferred= */ false, ret);
+}
+
+/* Whoever names another one reaches all that this one reaches, and it: so it reaches more, but in a circle. */
+uint64_t affinity_rank(const struct affinity_view *v, const struct service_spec *spec,
+                       uint32_t slots)
+{
+    struct affinity_group reached;
+
+    gather(v, spec, /* preferred= */ true, &reached);
+    return (uint64_t)reached.count << 32 | slots;
+}

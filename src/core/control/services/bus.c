@@ -1,0 +1,434 @@
+#include "core/control/services/bus.h"
+
+#include "core/auth/bus_keys.h"
+#include "core/auth/bus_permissions.h"
+#include "core/control/services/function_text.h"
+#include "core/control/services/values.h"
+#include "core/state/hash.h"
+#include "core/wire/config_rules.h"
+#include "lib/base/subject.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define HOLDER_BYTES                                                                               \
+    512u /* of a user's two lines beside its rights, and of the end of the accounts */
+
+/* For the users of all services together. The rest is for the server's own settings. */
+#define SERVICES_BYTES (FILE_SPEC_TEXT_MAX - 8192u)
+#define KEYS_BYTES     128u /* of a user's key and password */
+
+/* What is asked of servers about a stream, whose name is in place of the % or else at the end. No wildcard stands
+ * before it: that would let a consumer of the same name be made on any other stream. */
+static const char *const seeing_subjects[] = {
+    "$JS.API.STREAM.INFO.",
+    "$JS.API.CONSUMER.INFO.%.*",
+    "$JS.API.CONSUMER.NAMES.",
+    "$JS.API.CONSUMER.LIST.",
+    NULL,
+};
+static const char *const taking_subjects[] = {
+    "$JS.API.STREAM.MSG.GET.",
+    "$JS.API.DIRECT.GET.",
+    "$JS.API.DIRECT.GET.%.>",
+    "$JS.API.CONSUMER.CREATE.",
+    "$JS.API.CONSUMER.CREATE.%.>",
+    "$JS.API.CONSUMER.DURABLE.CREATE.%.*",
+    "$JS.API.CONSUMER.DELETE.%.*",
+    "$JS.API.CONSUMER.MSG.NEXT.%.*",
+    "$JS.ACK.%.>",
+    "$JS.FC.%.>",
+    NULL,
+};
+
+bool bus_stream_may_cross(struct bytes name)
+{
+    return subject_is_stream(name) && !memchr(name.data, '@', name.len) &&
+           !bytes_equal_str(name, "DEAD") && !bytes_starts(name, bytes_str("KITH-")) &&
+           !bytes_starts(name, bytes_str("KV_KITH-"));
+}
+
+bool bus_value_known(const struct service_spec *spec, struct bytes what)
+{
+    if (bytes_equal_str(what, "accounts") || bytes_equal_str(what, "certificate"))
+        return bytes_equal_str(spec->name, BUS_SERVICE);
+    if (bytes_equal_str(what, "functions"))
+        return spec->functions_n > 0;
+    if (bytes_equal_str(what, "callable"))
+        return bytes_equal_str(spec->name, BUS_RULE_HELPER);
+    return bytes_equal_str(what, "authority") ||
+           ((bytes_equal_str(what, "key") || bytes_equal_str(what, "password")) &&
+            (spec->bus.uses || bytes_equal_str(spec->name, BUS_SERVICE)));
+}
+
+/* ---- accounts ---- */
+
+struct list {
+    struct buf *out;
+    bool begun;
+};
+
+static void add(struct list *l, const char *before, struct bytes text, const char *after)
+{
+    buf_printf(l->out, "%s\"%s" BYTES_FMT "%s\"", l->begun ? ", " : "", before, BYTES_ARG(text),
+               after);
+    l->begun = true;
+}
+
+/* '%' stands for the stream's name, which is else at the end. */
+static void add_stream(struct list *l, const char *subject, struct bytes stream)
+{
+    const char *place = subject;
+
+    while (*place && *place != '%')
+        place++;
+    struct buf before = {0};
+
+    buf_append(&before, subject, (size_t)(place - subject));
+    add(l, buf_cstr(&before), stream, *place ? place + 1 : "");
+    buf_deinit(&before);
+}
+
+static void add_streams(struct list *l, const char *const *subjects, const struct bytes *streams,
+                        uint32_t n)
+{
+    for (uint32_t k = 0; k < n; k++) {
+        for (size_t i = 0; subjects[i]; i++)
+            add_stream(l, subjects[i], streams[k]);
+    }
+}
+
+/* MQTT's topic orders/# is for NATS orders.>, and orders itself; what it acknowledges comes by a subject of its own. */
+static void add_mqtt(struct list *l, const struct bus_spec *bus)
+{
+    for (uint32_t k = 0; k < bus->subscribe_n; k++) {
+        struct bytes subject = bus->subscribe[k];
+
+        if (subject.len > 2 && subject.data[subject.len - 1] == '>')
+            add(l, "", bytes_of(subject.data, subject.len - 2), "");
+    }
+    add(l, "", bytes_str("$MQTT.sub.>"), "");
+}
+
+static void print_rights(struct buf *out, const struct service_spec *spec, bool mqtt)
+{
+    const struct bus_spec *bus = &spec->bus;
+    struct list l = {out, false};
+
+    buf_str(out, ", permissions: {publish: [");
+    for (uint32_t k = 0; k < bus->publish_n; k++) {
+        add(&l, "", bus->publish[k], "");
+        add(&l, "later.", bus->publish[k], ""); /* the same after a while */
+    }
+    if (spec->functions_n) /* that it still works on a call */
+        add(&l, "", bytes_str(BUS_ALIVE ">"), "");
+    for (uint32_t k = 0; k < spec->functions_n; k++)
+        add(&l, BUS_ANSWER, spec->functions[k].name, "");
+    if (bus->streams_n)
+        add(&l, "", bytes_str("$JS.API.INFO"), "");
+    if (bytes_equal_str(spec->name, BUS_SERVICE)) /* for the figures of queues: bus_series.h */
+        add(&l, "", bytes_str("$JS.API.CONSUMER.INFO.*.*"), "");
+    add_streams(&l, seeing_subjects, bus->streams, bus->streams_n);
+    add_streams(&l, taking_subjects, bus->streams, bus->streams_n);
+    buf_str(out,
+            l.begun ? "], subscribe: [" : "\"_\"], subscribe: ["); /* an empty list allows all */
+    l.begun = false;
+    for (uint32_t k = 0; k < bus->subscribe_n; k++)
+        add(&l, "", bus->subscribe[k], "");
+    if (mqtt)
+        add_mqtt(&l, bus);
+    for (uint32_t k = 0; k < spec->functions_n; k++)
+        add(&l, "", spec->functions[k].name, "");
+    if (spec->functions_n) /* where NATS's micro services are asked what they are */
+        add(&l, "", bytes_str("$SRV.>"), "");
+    add(&l, "_INBOX.", spec->name, ".>");
+    buf_str(out, "], allow_responses: true}");
+}
+
+static void add_all(struct list *l, const char *before, const struct bus_subjects *s)
+{
+    for (uint32_t k = 0; k < s->count; k++)
+        add(l, before, s->items[k], "");
+}
+
+static void add_denied(struct list *l, const struct bus_subjects *denied, bool later)
+{
+    buf_str(l->out, denied->count ? "], deny: [" : "");
+    l->begun = false;
+    add_all(l, "", denied);
+    if (later)
+        add_all(l, "later.", denied);
+    buf_str(l->out, "]}");
+    l->begun = false;
+}
+
+static struct bytes holder_rights(const struct bus_permissions *r, struct bytes user,
+                                  const char *edition, bool mqtt, struct arena *mem)
+{
+    struct buf text = {0}, *out = &text;
+    struct list l = {out, false};
+
+    buf_str(out, ", permissions: {publish: {allow: [");
+    add(&l, "_INBOX.", user, arena_printf(mem, ".*.%s", edition));
+    add_all(&l, "", &r->publish.allow);
+    add_all(&l, "later.", &r->publish.allow);
+    if (r->seen.count)
+        add(&l, "", bytes_str("$JS.API.INFO"), "");
+    if (r->seen.count && bytes_equal_str(r->seen.items[0], "*")) {
+        add(&l, "", bytes_str("$JS.API.STREAM.NAMES"), "");
+        add(&l, "", bytes_str("$JS.API.STREAM.LIST"), "");
+    }
+    add_streams(&l, seeing_subjects, r->seen.items, r->seen.count);
+    add_streams(&l, taking_subjects, r->read.items, r->read.count);
+    add_denied(&l, &r->publish.deny, /* later= */ true);
+    buf_str(out, ", subscribe: {allow: [");
+    add(&l, "_INBOX.", user, ".>");
+    add(&l, BUS_ALIVE "_INBOX.", user, ".>");
+    if (mqtt)
+        add(&l, "", bytes_str("$MQTT.sub.>"), "");
+    add_all(&l, "", &r->subscribe.allow);
+    add_denied(&l, &r->subscribe.deny, /* later= */ false);
+    /* Who may only read does not answer requests either. */
+    buf_str(out, r->publish.allow.count ? ", allow_responses: true}" : "}");
+    struct bytes kept = arena_bytes(mem, buf_bytes(&text));
+
+    buf_deinit(&text);
+    return kept;
+}
+
+struct bytes bus_user_describe(struct bus_user *u, const struct bus_permissions *r,
+                               struct arena *mem)
+{
+    if (r->all)
+        return (struct bytes){0};
+    uint64_t hash = hash64(holder_rights(r, u->name, "", /* mqtt= */ false, mem));
+    const char *edition = arena_printf(mem, "%016llx", (unsigned long long)hash);
+
+    u->rights = holder_rights(r, u->name, edition, /* mqtt= */ false, mem);
+    u->mqtt_rights = holder_rights(r, u->name, edition, /* mqtt= */ true, mem);
+    return bytes_str(edition);
+}
+
+/* `bus` NULL: names instead of keys. */
+static void print_user(struct buf *out, const struct key32 *bus, struct bytes name)
+{
+    buf_str(out, "    {nkey: ");
+    if (bus)
+        bus_keys_user(out, bus, name);
+    else
+        buf_append(out, name.data, name.len);
+}
+
+/* The same user once more: MQTT's clients cannot sign, and their password is good for nothing else. */
+static void print_mqtt_user(struct buf *out, const struct key32 *bus, struct bytes name)
+{
+    buf_printf(out,
+               "    {user: \"" BYTES_FMT "\", allowed_connection_types: [\"MQTT\"], password: \"",
+               BYTES_ARG(name));
+    if (bus)
+        bus_keys_password(out, bus, name);
+    buf_byte(out, '"');
+}
+
+static bool speaks_mqtt(const struct catalog *c)
+{
+    const struct service *s = catalog_find(c, bytes_str(BUS_SERVICE));
+    const struct service_spec *spec = s ? service_spec(c, s) : NULL;
+
+    for (uint32_t k = 0; spec && k < spec->ports_n; k++) {
+        if (bytes_equal_str(spec->ports[k].name, BUS_MQTT))
+            return true;
+    }
+    return false;
+}
+
+static void print_service(struct buf *out, const struct key32 *bus, const struct service_spec *spec,
+                          bool mqtt)
+{
+    bool all =
+        bytes_equal_str(spec->name, BUS_HELPER) || bytes_equal_str(spec->name, BUS_RULE_HELPER);
+
+    print_user(out, bus, spec->name);
+    if (!all)
+        print_rights(out, spec, /* mqtt= */ false);
+    buf_str(out, "}\n");
+    if (!mqtt || all)
+        return;
+    print_mqtt_user(out, bus, spec->name);
+    print_rights(out, spec, /* mqtt= */ true);
+    buf_str(out, "}\n");
+}
+
+/* NULL: the service has no user. */
+static const struct service_spec *user_spec(const struct catalog *c, const struct service *s)
+{
+    const struct service_spec *spec = service_spec(c, s);
+
+    return spec && spec->bus.uses && s->row.desired != DESIRED_REMOVED ? spec : NULL;
+}
+
+struct user_size {
+    size_t bytes;
+    struct bytes name;
+};
+
+static int compare_sizes(const void *a, const void *b)
+{
+    const struct user_size *x = a, *y = b;
+
+    if (x->bytes != y->bytes)
+        return x->bytes < y->bytes ? -1 : 1;
+    return bytes_compare(x->name, y->name);
+}
+
+static struct user_size measure(const struct service_spec *spec, bool mqtt)
+{
+    struct buf text = {0};
+
+    print_service(&text, /* bus= */ NULL, spec, mqtt);
+    struct user_size size = {text.len + KEYS_BYTES, spec->name};
+
+    buf_deinit(&text);
+    return size;
+}
+
+/* The smallest user that does not fit into the file; 0 bytes: all fit. The largest are excluded, because they are the
+ * cause. */
+static struct user_size first_too_large(const struct catalog *c, bool mqtt)
+{
+    const struct service *s;
+    struct buf all = {0};
+    struct user_size found = {0};
+
+    SERVICES_FOREACH(s, c)
+    {
+        if (!user_spec(c, s))
+            continue;
+        struct user_size size = measure(user_spec(c, s), mqtt);
+
+        buf_append(&all, &size, sizeof(size));
+    }
+    struct user_size *sizes = (void *)all.data;
+    size_t n = all.len / sizeof(*sizes), sum = 0;
+
+    if (n > 1)
+        qsort(sizes, n, sizeof(*sizes), compare_sizes);
+    for (size_t i = 0; i < n && !found.bytes; i++) {
+        if ((sum += sizes[i].bytes) > SERVICES_BYTES)
+            found = sizes[i];
+    }
+    buf_deinit(&all);
+    return found;
+}
+
+/* An earlier release stored any subject that a client sent without a file. */
+static bool is_excluded(const struct service_spec *spec, const struct user_size *too_large,
+                        bool mqtt, struct buf *why)
+{
+    if (!config_rules_bus(spec, why))
+        return true;
+    if (!too_large->bytes)
+        return false;
+    struct user_size size = measure(spec, mqtt);
+
+    if (compare_sizes(&size, too_large) < 0)
+        return false;
+    buf_str(
+        why,
+        "the permissions of all services exceed the size of the server's configuration, and its own are among "
+        "the largest; use wildcards or fewer streams under `messages`");
+    return true;
+}
+
+bool bus_excludes(const struct catalog *c, const struct service *s, struct buf *why)
+{
+    if (!user_spec(c, s))
+        return false;
+    bool mqtt = speaks_mqtt(c);
+    struct user_size too_large = first_too_large(c, mqtt);
+
+    return is_excluded(user_spec(c, s), &too_large, mqtt, why);
+}
+
+/* One for whom the file has no room is left out, and may do nothing. */
+static void print_holder(struct buf *out, const struct key32 *bus, const struct bus_user *u,
+                         bool mqtt)
+{
+    if (bus && out->len + 2 * u->mqtt_rights.len + HOLDER_BYTES > FILE_SPEC_TEXT_MAX)
+        return;
+    print_user(out, bus, u->name);
+    buf_printf(out, BYTES_FMT "}\n", BYTES_ARG(u->rights));
+    if (!mqtt)
+        return;
+    print_mqtt_user(out, bus, u->name);
+    buf_printf(out, BYTES_FMT "}\n", BYTES_ARG(u->mqtt_rights));
+}
+
+/* The system account is not named, so servers use their built-in one. With each reload nats-server 2.9.10 replaces all
+ * accounts that its file names, but goes on noting its own subscriptions in the former system account. A server that
+ * connects later is not told of these, and its answers to requests about streams reach nobody. */
+static void print_accounts(struct buf *out, const struct catalog *c, const struct key32 *bus)
+{
+    const struct service *s;
+    bool mqtt = speaks_mqtt(c);
+    struct user_size too_large = bus ? first_too_large(c, mqtt) : (struct user_size){0};
+    struct buf why = {0};
+
+    buf_str(out, "accounts {\n  APP: {jetstream: enabled, users: [\n");
+    print_user(out, bus, bytes_str(BUS_OPERATOR));
+    buf_str(out, "}\n");
+    if (mqtt) {
+        print_mqtt_user(out, bus, bytes_str(BUS_OPERATOR));
+        buf_str(out, "}\n");
+    }
+    SERVICES_FOREACH(s, c)
+    {
+        const struct service_spec *spec = user_spec(c, s);
+
+        if (spec && !is_excluded(spec, &too_large, mqtt, &why))
+            print_service(out, bus, spec, mqtt);
+    }
+    buf_deinit(&why);
+    for (uint32_t i = 0; i < c->bus_users.count; i++)
+        print_holder(out, bus, &c->bus_users.items[i], mqtt);
+    buf_str(out, "  ]}\n}\n");
+}
+
+/* ---- all ---- */
+
+static void print_functions(struct buf *out, const struct values *v)
+{
+    const struct service *s = catalog_find(v->catalog, v->service);
+    const struct service_spec *spec = s ? service_spec(v->catalog, s) : NULL;
+
+    if (spec)
+        function_text_print(out, spec);
+}
+
+void bus_value_print(struct buf *out, const struct values *v, struct bytes what)
+{
+    if (!v->bus || key32_is_zero(v->bus))
+        return;
+    if (bytes_equal_str(what, "accounts"))
+        print_accounts(out, v->catalog, v->bus);
+    else if (bytes_equal_str(what, "certificate"))
+        bus_keys_certificate(out, v->bus, v->addr);
+    else if (bytes_equal_str(what, "authority"))
+        bus_keys_authority(out, v->bus);
+    else if (bytes_equal_str(what, "key"))
+        bus_keys_seed(out, v->bus, v->service);
+    else if (bytes_equal_str(what, "password"))
+        bus_keys_password(out, v->bus, v->service);
+    else if (bytes_equal_str(what, "functions"))
+        print_functions(out, v);
+    else if (bytes_equal_str(what, "callable"))
+        function_text_print_all(out, v->catalog);
+}
+
+void bus_values_changing(struct buf *out, const struct catalog *c, struct bytes what)
+{
+    if (bytes_equal_str(what, "accounts"))
+        print_accounts(out, c, /* bus= */ NULL);
+    else if (bytes_equal_str(what, "callable"))
+        function_text_print_all(out, c);
+}

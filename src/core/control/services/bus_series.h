@@ -1,0 +1,31 @@
+#ifndef KITH_CONTROL_BUS_SERIES_H
+#define KITH_CONTROL_BUS_SERIES_H
+/*
+ * The metrics of the message bus in the history: queue/NAME/METRIC and stream/NAME/METRIC
+ * (docs/guides/operate/monitoring.md).
+ *
+ * Each server's host records them from its own replicas. So they continue under any leader, and survive the loss of a
+ * host. They are the same on each host, and are never added up. One of these hosts reports for all.
+ *
+ * A process next to the server (addons/bus/server/bus_meter.h) writes them to its directory, where the history reads
+ * them (daemon/metrics/bus_sample.h). The file is a message history_values with one step; from_ms is the time of the
+ * measurement. A name without a slash is a metric of the server itself.
+ */
+#include "lib/base/bytes.h"
+#include "lib/base/ulid.h"
+
+#define BUS_SERIES_FILE "figures"
+#define BUS_SERIES_STREAMS                                                                         \
+    40u /* queues and streams together that have series, of the history's 500 */
+#define BUS_SERIES_MAX (5 * BUS_SERIES_STREAMS + 4) /* with those of the server */
+
+#define BUS_METER_KEY "meter.nk" /* the servers' own key, by which JetStream is asked */
+
+struct catalog;
+
+bool bus_series_is(struct bytes series); /* or a pattern of such */
+
+/* The host that judges them for alerts, and is asked for them: that of the first healthy server. NULL: none. */
+const struct ulid *bus_series_host(const struct catalog *c);
+
+#endif

@@ -1,0 +1,78 @@
+#include "core/control/services/claims.h"
+
+#include "core/state/hash.h"
+
+#include <string.h>
+
+struct ulid claims_run_id(const struct ulid *service, int64_t run_ms)
+{
+    struct ulid id;
+    uint64_t ms = (uint64_t)run_ms,
+             hash = hash64_pair(ulid_bytes(service), bytes_of(&ms, sizeof(ms)));
+
+    for (size_t k = 0; k < 6; k++)
+        id.b[k] = (uint8_t)(ms >> (40 - 8 * k));
+    for (size_t k = 6; k < 14; k++)
+        id.b[k] = (uint8_t)(hash >> (8 * (k - 6)));
+    memcpy(id.b + 14, service->b + 14, 2);
+    return id;
+}
+
+struct job_row claims_read(const struct state *state, const struct ulid *service, struct arena *mem)
+{
+    const struct row *row = state_get(state, TABLE_ID_JOB, ulid_bytes(service));
+    struct job_row ret = {0};
+    struct wire_error err;
+
+    if (row && job_row_decode(&ret, row->value, mem, &err))
+        ret = (struct job_row){0};
+    return ret;
+}
+
+const struct job_run *claims_find(const struct job_row *row, const struct ulid *run)
+{
+    for (uint32_t k = 0; k < row->runs_n; k++) {
+        if (ulid_equal(&row->runs[k].id, run))
+            return &row->runs[k];
+    }
+    return NULL;
+}
+
+uint64_t claims_new_series(struct rng *rng)
+{
+    return (rng_u64(rng) | UINT64_C(1) << 63) & ~CLAIMS_COUNTER;
+}
+
+bool claims_same_series(uint64_t a, uint64_t b)
+{
+    return (a & ~CLAIMS_COUNTER) == (b & ~CLAIMS_COUNTER);
+}
+
+static bool replaces(const struct job_run *run, const struct job_run *held)
+{
+    return ulid_equal(&held->node, &run->former) &&
+           (!run->attempt || run->former_attempt == held->attempt);
+}
+
+bool claims_take(struct job_row *row, const struct job_run *run, int64_t now_ms, struct arena *mem)
+{
+    const struct job_run *held = claims_find(row, &run->id);
+    struct job_run *runs = arena_array(mem, CLAIMS_MAX + 1, sizeof(*runs));
+
+    if (held ? !replaces(run, held) : run->run_ms <= row->floor_ms)
+        return false;
+    if (row->runs && row->runs_n)
+        memcpy(runs, row->runs, row->runs_n * sizeof(*runs));
+    if (held) {
+        runs[held - row->runs] = *run;
+    } else {
+        runs[row->runs_n++] = *run;
+    }
+    row->runs = runs;
+    if (row->runs_n <= CLAIMS_MAX)
+        return true;
+    if (runs[0].run_ms > row->floor_ms && runs[0].run_ms <= now_ms)
+        row->floor_ms = runs[0].run_ms;
+    memmove(runs, runs + 1, --row->runs_n * sizeof(*runs));
+    return true;
+}

@@ -1,0 +1,38 @@
+#ifndef KITH_CONTROL_CLAIMS_H
+#define KITH_CONTROL_CLAIMS_H
+/*
+ * Which host starts which run of a job: the rows of table job. A host starts a run only when the row grants it, and a
+ * majority decides the row (kv/claiming.h). So two coordinators, or two sides of a partition, never start the same run
+ * twice.
+ *
+ * A grant is for one attempt. When a host accepts a run, it picks a random series of attempts, and continues with the
+ * next after each refusal. So an old refusal cannot be mistaken for a new one, and a host that has lost its record of a
+ * run recognizes that the grant is not its own.
+ *
+ * A row holds the last CLAIMS_MAX runs. A run that is older than those, or as old as one that was dropped, is never
+ * granted. A clock that was ahead may have granted future runs: they count when their time comes.
+ */
+#include "core/state/state.h"
+#include "core/wire/gen/service.h"
+#include "lib/base/arena.h"
+#include "lib/base/rng.h"
+
+#define CLAIMS_MAX     JOB_ROW_RUNS_MAX_ITEMS
+#define CLAIMS_COUNTER UINT64_C(0xffffff) /* the bits of an attempt that count within its series */
+
+uint64_t claims_new_series(struct rng *rng); /* its first attempt; never 0 */
+bool claims_same_series(uint64_t a, uint64_t b);
+
+/* The id of the run of a job that is for this time. */
+struct ulid claims_run_id(const struct ulid *service, int64_t run_ms);
+
+/* The row; an empty one where there is none. Lists in mem. */
+struct job_row claims_read(const struct state *state, const struct ulid *service,
+                           struct arena *mem);
+/* NULL: nobody has it. */
+const struct job_run *claims_find(const struct job_row *row, const struct ulid *run);
+
+/* Grants it, unless another host has it that may start it yet. True: the row has changed; lists in mem. */
+bool claims_take(struct job_row *row, const struct job_run *run, int64_t now_ms, struct arena *mem);
+
+#endif

@@ -1,0 +1,37 @@
+#ifndef KITH_CONTROL_EDGE_HISTORY_H
+#define KITH_CONTROL_EDGE_HISTORY_H
+/*
+ * The history of the graph's declared edges, and the resulting versions of the graph: one for each command that changed
+ * an edge, and one for each automatic rollback.
+ *
+ * Nothing is written when an edge changes. The history is derived from the versions of the services (versions.h), so
+ * hosts with the same rows report the same history, also after a partition. These rows are deleted with their service:
+ * if it ever had an edge, its part of the history is kept in table past_edges for EDGE_HISTORY_KEEP.
+ */
+#include "core/control/catalog/catalog.h"
+#include "core/state/turn.h"
+#include "core/wire/gen/graph.h"
+
+#define EDGE_HISTORY_KEEP (90 * 24 * KITH_HOUR)
+
+struct edge_history {
+    struct edge_change *changes; /* in order of time */
+    uint32_t *versions;          /* of each change, from 1 */
+    uint32_t count, room;
+    struct arena mem; /* of the names */
+};
+
+/* Decodes every version of every service: for questions of people only. */
+void edge_history_read(struct edge_history *ret, const struct catalog *c,
+                       const struct state *state);
+void edge_history_deinit(struct edge_history *h);
+uint32_t edge_history_newest(const struct edge_history *h); /* 0: there never was an edge */
+
+/* What is to be done to version `from` to get `to`, which may be the older one; by the edges' ends, in `mem`. */
+const struct edge_change *edge_history_diff(const struct edge_history *h, uint32_t from,
+                                            uint32_t to, struct arena *mem, uint32_t *ret_n);
+
+/* The rows of this service are about to be deleted. */
+void edge_history_keep(const struct catalog *c, struct turn *t, const struct service *s);
+
+#endif

@@ -1,0 +1,54 @@
+#include "core/control/services/edges.h"
+
+#include "lib/graph/cycles.h"
+
+#define CYCLE_ENDS ((size_t)3) /* of a long cycle so many names are told at each end */
+
+enum on_loss edges_on_loss(const struct service_spec *spec, uint32_t k)
+{
+    return k < spec->on_loss_n ? spec->on_loss[k] : ON_LOSS_IGNORE;
+}
+
+enum on_loss edges_on_loss_of(const struct service_spec *spec, struct bytes need)
+{
+    for (uint32_t k = 0; k < spec->needs_n; k++) {
+        if (bytes_equal(spec->needs[k], need))
+            return edges_on_loss(spec, k);
+    }
+    return ON_LOSS_IGNORE;
+}
+
+struct edge_view edges_at(const struct catalog *c, const struct service *from,
+                          const struct service_spec *spec, uint32_t k)
+{
+    struct edge_view e = {.optional = k >= spec->needs_n};
+
+    e.name = e.optional ? spec->wants[k - spec->needs_n] : spec->needs[k];
+    e.to = catalog_find(c, e.name);
+    if (e.optional)
+        return e;
+    e.on_loss = edges_on_loss(spec, k);
+    e.held = e.to && graph_edge_state(c->graph, &from->id, &e.to->id) == GRAPH_HELD;
+    return e;
+}
+
+void edges_tell_held(struct buf *out, const struct catalog *c, const struct service *from,
+                     const struct service *to)
+{
+    struct arena mem = {0};
+    struct graph_ids path = graph_cycle_path(c->graph, &from->id, &to->id, &mem);
+    size_t left_out = path.count > 2 * CYCLE_ENDS + 1 ? path.count - 2 * CYCLE_ENDS : 0;
+
+    buf_str(out, "it would close the cycle ");
+    for (size_t k = 0; k < path.count; k++) {
+        const struct service *s = catalog_get(c, &path.ids[k]);
+        struct bytes name = s && s->known ? s->row.name : bytes_str("?");
+
+        if (k < CYCLE_ENDS || k >= CYCLE_ENDS + left_out)
+            buf_printf(out, "%s" BYTES_FMT, k ? " -> " : "", BYTES_ARG(name));
+        else if (k == CYCLE_ENDS)
+            buf_printf(out, " -> (%zu more)", left_out);
+    }
+    buf_str(out, ", of which it was applied last");
+    arena_deinit(&mem);
+}

@@ -1,0 +1,277 @@
+#include "core/control/services/mesh_addresses.h"
+
+#include "core/state/hash.h"
+#include "lib/base/default_ports.h"
+#include "lib/base/mem.h"
+#include "lib/base/tree.h"
+
+#include <string.h>
+
+#define LOCAL "mesh/"
+
+struct numbered {
+    struct bytes name; /* owned */
+    uint16_t number;
+    bool saved, answers;
+    TREE_ENTRY(numbered) by_name;
+};
+
+static int compare_numbered(const struct numbered *a, const struct numbered *b)
+{
+    return bytes_compare(a->name, b->name);
+}
+
+TREE_DEFINE(numbered_tree, numbered, by_name, compare_numbered)
+
+struct mesh_addresses {
+    struct numbered_tree names;
+    uint8_t taken[(MESH_NUMBERS + 1) / 8 + 1]; /* a bit for each number */
+    uint32_t count, unsaved;
+    bool broken; /* nobody will listen at any of them */
+};
+
+struct mesh_addresses *mesh_addresses_new(void)
+{
+    return mem_alloc(sizeof(struct mesh_addresses));
+}
+
+void mesh_addresses_free(struct mesh_addresses *m)
+{
+    struct numbered *n, *next;
+
+    if (!m)
+        return;
+    TREE_FOREACH_SAFE(n, numbered_tree, &m->names, next)
+    {
+        TREE_REMOVE(numbered_tree, &m->names, n);
+        mem_free((void *)(uintptr_t)n->name.data);
+        mem_free(n);
+    }
+    mem_free(m);
+}
+
+static bool is_taken(const struct mesh_addresses *m, uint32_t number)
+{
+    return m->taken[number / 8] >> number % 8 & 1;
+}
+
+static struct numbered *add(struct mesh_addresses *m, struct bytes name, uint16_t number)
+{
+    struct numbered *n = mem_alloc(sizeof(*n));
+    uint8_t *copy = mem_alloc(name.len + 1);
+
+    memcpy(copy, name.data, name.len);
+    *n = (struct numbered){.name = bytes_of(copy, name.len), .number = number};
+    TREE_INSERT(numbered_tree, &m->names, n);
+    m->taken[number / 8] |= (uint8_t)(1u << number % 8);
+    m->count++;
+    return n;
+}
+
+static struct numbered *find(const struct mesh_addresses *m, struct bytes name)
+{
+    struct numbered key = {.name = name};
+
+    return TREE_FIND(numbered_tree, (struct numbered_tree *)(uintptr_t)&m->names, &key);
+}
+
+void mesh_addresses_start(struct mesh_addresses *m, const struct event_start *start)
+{
+    struct bytes prefix = bytes_str(LOCAL);
+
+    for (size_t i = 0; i < start->locals_n; i++) {
+        struct bytes name = start->locals[i].name, value = start->locals[i].value;
+
+        if (!bytes_starts(name, prefix) || value.len != 2)
+            continue;
+        uint16_t number = (uint16_t)(value.data[0] << 8 | value.data[1]);
+
+        name = bytes_of(name.data + prefix.len, name.len - prefix.len);
+        if (number >= 1 && number <= MESH_NUMBERS && !find(m, name))
+            add(m, name, number)->saved = true;
+    }
+}
+
+uint16_t mesh_number(struct mesh_addresses *m, struct bytes name)
+{
+    const struct numbered *known = find(m, name);
+    uint32_t number = (uint32_t)(hash64(name) % MESH_NUMBERS) + 1;
+
+    if (known)
+        return known->number;
+    if (m->count == MESH_NUMBERS)
+        return 0;
+    while (is_taken(m, number))
+        number = number % MESH_NUMBERS + 1;
+    m->unsaved++;
+    return add(m, name, (uint16_t)number)->number;
+}
+
+static uint16_t number_of_both(struct mesh_addresses *m, struct bytes caller, struct bytes service)
+{
+    struct buf both = {0};
+
+    buf_printf(&both, BYTES_FMT "%c" BYTES_FMT, BYTES_ARG(service), MESH_CALLED_BY,
+               BYTES_ARG(caller));
+    struct numbered *general = find(m, buf_bytes(&both)) ? NULL : find(m, service);
+
+    if (general) /* nobody listens at the new one yet */
+        general->answers = false;
+    uint16_t number = mesh_number(m, buf_bytes(&both));
+
+    buf_deinit(&both);
+    return number;
+}
+
+uint16_t mesh_number_for(struct mesh_addresses *m, const struct service_spec *service,
+                         struct bytes caller)
+{
+    for (uint32_t i = 0; i < service->mesh.allow_n; i++) {
+        if (bytes_equal(service->mesh.allow[i], caller))
+            return number_of_both(m, caller, service->name);
+    }
+    return mesh_number(m, service->name);
+}
+
+static bool may_call(const struct mesh_spec *spec, struct bytes caller)
+{
+    uint32_t i = 0;
+
+    while (i < spec->allow_n && !bytes_equal(spec->allow[i], caller))
+        i++;
+    return i < spec->allow_n || bytes_equal_str(caller, MESH_OUTSIDE);
+}
+
+/* Those that may no more, or need no address of their own any more, keep it: what runs was started with it. Where all
+ * may they are named as before: other hosts may not have heard yet that there is no list any more. */
+static uint32_t add_former(const struct mesh_addresses *m, const struct service_spec *service,
+                           struct pair *list, struct arena *mem)
+{
+    struct buf prefix = {0}, text = {0};
+    uint32_t n = 0;
+
+    buf_printf(&prefix, BYTES_FMT "%c", BYTES_ARG(service->name), MESH_CALLED_BY);
+    struct numbered first = {.name = buf_bytes(&prefix)};
+    const struct numbered *at =
+        TREE_FROM(numbered_tree, (struct numbered_tree *)(uintptr_t)&m->names, &first);
+
+    for (; at && n < MESH_FORMER && bytes_starts(at->name, first.name);
+         at = TREE_NEXT(numbered_tree, /* tree= */ NULL, (struct numbered *)(uintptr_t)at)) {
+        struct bytes caller = bytes_of(at->name.data + prefix.len, at->name.len - prefix.len);
+        struct pair *one = &list[n];
+
+        if (may_call(&service->mesh, caller))
+            continue;
+        buf_reset(&text);
+        mesh_address_print(&text, at->number);
+        *one = (struct pair){.value = arena_bytes(mem, buf_bytes(&text))};
+        if (!service->mesh.allow_n)
+            one->key = arena_bytes(mem, caller);
+        n++;
+    }
+    buf_deinit(&prefix);
+    buf_deinit(&text);
+    return n;
+}
+
+const struct pair *mesh_callers(struct mesh_addresses *m, const struct service_spec *service,
+                                uint32_t *ret_n, struct arena *mem)
+{
+    const struct mesh_spec *spec = &service->mesh;
+    struct pair *list = arena_array(mem, (size_t)spec->allow_n + 1 + MESH_FORMER, sizeof(*list));
+    struct buf text = {0};
+
+    *ret_n = 0;
+    for (uint32_t i = 0; i <= spec->allow_n; i++) {
+        struct bytes caller = i < spec->allow_n ? spec->allow[i] : bytes_str(MESH_OUTSIDE);
+
+        if (i == spec->allow_n && !spec->host.len)
+            break;
+        buf_reset(&text);
+        mesh_address_print(&text, number_of_both(m, caller, service->name));
+        list[(*ret_n)++] = (struct pair){caller, arena_bytes(mem, buf_bytes(&text))};
+    }
+    buf_deinit(&text);
+    *ret_n += add_former(m, service, list + *ret_n, mem);
+    return list;
+}
+
+bool mesh_addresses_hear(struct mesh_addresses *m, const struct mesh_status *status)
+{
+    bool broken = status->problem.len && !status->goes_on, news = broken && !m->broken;
+
+    m->broken = broken;
+    for (uint32_t i = 0; i < status->services_n; i++) {
+        struct numbered *n = find(m, status->services[i].service);
+
+        if (!n)
+            continue;
+        news = news || (status->services[i].answers && !n->answers);
+        n->answers = status->services[i].answers;
+    }
+    return news;
+}
+
+bool mesh_answers(const struct mesh_addresses *m, struct bytes service)
+{
+    const struct numbered *n = find(m, service);
+
+    return m->broken || (n && n->answers);
+}
+
+void mesh_address_print(struct buf *out, uint16_t number)
+{
+    if (number)
+        buf_printf(out, "127.77.%u.%u:%d", number >> 8, number & 0xff, PORT_MESH);
+}
+
+struct bytes mesh_address_of(struct mesh_addresses *m, struct bytes name, struct arena *mem)
+{
+    struct buf text = {0};
+
+    mesh_address_print(&text, mesh_number(m, name));
+    struct bytes address = arena_bytes(mem, buf_bytes(&text));
+
+    buf_deinit(&text);
+    return address;
+}
+
+bool mesh_has_number(const struct mesh_addresses *m, struct bytes name)
+{
+    return find(m, name) != NULL;
+}
+
+bool mesh_addresses_unsaved(const struct mesh_addresses *m)
+{
+    return m->unsaved > 0;
+}
+
+struct bytes mesh_addresses_next(const struct mesh_addresses *m, struct bytes name)
+{
+    const struct numbered *n = name.len ? find(m, name) : NULL;
+
+    n = n ? TREE_NEXT(numbered_tree, /* tree= */ NULL, (struct numbered *)(uintptr_t)n)
+          : TREE_FIRST(numbered_tree, (struct numbered_tree *)(uintptr_t)&m->names);
+    return n ? n->name : (struct bytes){0};
+}
+
+void mesh_addresses_save(struct mesh_addresses *m, struct state *state)
+{
+    struct numbered *n;
+
+    if (!m->unsaved)
+        return;
+    TREE_FOREACH (n, numbered_tree, &m->names) {
+        const uint8_t value[] = {(uint8_t)(n->number >> 8), (uint8_t)n->number};
+        struct buf name = {0};
+
+        if (n->saved)
+            continue;
+        buf_str(&name, LOCAL);
+        buf_append(&name, n->name.data, n->name.len);
+        state_put_local(state, buf_bytes(&name), bytes_of(value, sizeof(value)));
+        n->saved = true;
+        buf_deinit(&name);
+    }
+    m->unsaved = 0;
+}

@@ -1,0 +1,163 @@
+#include "core/control/services/progress.h"
+
+#include "core/control/services/values.h"
+
+kith_time min_up_us(const struct service_spec *spec)
+{
+    return spec->min_up_ms ? spec->min_up_ms * KITH_MS : MIN_UP;
+}
+
+/* False: its host has another address by now, and it is to follow. */
+static bool at_its_host(const struct catalog *c, const struct instance *i,
+                        const struct instance_row *says)
+{
+    const struct member *m = members_get(c->members, instance_node(i));
+
+    return !m || !m->row || !m->row->host.len || !says->addr.len || says->network.address ||
+           bytes_equal(m->row->host, says->addr);
+}
+
+/* It runs what is wanted of its service now. */
+static bool is_current(const struct catalog *c, const struct service *s, const struct instance *i,
+                       const struct service_spec *spec, uint64_t values)
+{
+    struct arena mem = {0};
+    const struct instance_row *says = instance_says(i, &mem);
+    bool is = ulid_equal(&says->spec, &s->row.spec) &&
+              says->restart_stamp == s->row.restart_stamp &&
+              (!spec || says->done || spec->on_change != ON_CHANGE_RESTART ||
+               (says->values_hash == values && at_its_host(c, i, says)));
+
+    arena_deinit(&mem);
+    return is;
+}
+
+/* In a stack, a new version that exits with status 0 cannot take over from a server that still runs. */
+static bool has_succeeded(const struct catalog *c, const struct instance *i)
+{
+    const struct service_spec *spec =
+        i->succeeded && instance_done(i) ? service_spec(c, i->service) : NULL;
+    struct slot slot = instance_slot(i);
+
+    if (spec && spec->stack.name.len && !i->service->job)
+        return slot_first(c, i->service, &slot) == NULL;
+    return i->succeeded && instance_done(i);
+}
+
+static bool is_well(const struct catalog *c, const struct instance *i)
+{
+    return (!i->young && instance_serves(c, i)) || has_succeeded(c, i);
+}
+
+/* A stack's service is not restarted by default, so one exit with an error is how its new version fails. */
+static bool tries(const struct catalog *c, const struct service *s, const struct instance *i)
+{
+    const struct service_spec *spec = i->done ? service_spec(c, s) : NULL;
+    bool over = i->done && !(spec && spec->stack.name.len && !has_succeeded(c, i));
+    struct arena mem = {0};
+    bool does =
+        ulid_equal(instance_spec(i), &s->row.spec) && !over && !instance_says(i, &mem)->waits_n;
+
+    arena_deinit(&mem);
+    return does;
+}
+
+static bool is_well_placed(const struct catalog *c, const struct service *s,
+                           const struct instance *i)
+{
+    struct slot slot = instance_slot(i);
+
+    return service_wants_slot(c, s, &slot) && is_well(c, i);
+}
+
+uint32_t progress_healthy(const struct catalog *c, const struct service *s)
+{
+    uint32_t well = 0;
+    struct instance *i;
+
+    INSTANCES_FOREACH (i, service_instances(s))
+        well += is_well_placed(c, s, i);
+    return well;
+}
+
+static uint64_t values_wanted(const struct catalog *c, const struct service_spec *spec)
+{
+    return spec && spec->on_change == ON_CHANGE_RESTART ? values_hash(c, spec) : 0;
+}
+
+static void count_well(const struct catalog *c, const struct service *s, struct progress *ret)
+{
+    const struct service_spec *spec = service_spec(c, s);
+    uint64_t values = values_wanted(c, spec);
+    struct instance *i;
+
+    INSTANCES_FOREACH (i, service_instances(s)) {
+        if (!is_well_placed(c, s, i))
+            continue;
+        ret->well++;
+        if (is_current(c, s, i, spec, values))
+            ret->changed++;
+        else if (!ret->next && node_lives(c, instance_node(i)))
+            ret->next = i;
+    }
+}
+
+uint32_t progress_rank(const struct catalog *c, const struct service *s,
+                       const struct ulid *instance)
+{
+    const struct service_spec *spec = service_spec(c, s);
+    uint64_t values = values_wanted(c, spec);
+    uint32_t rank = 0;
+    struct instance *i;
+
+    INSTANCES_FOREACH (i, service_instances(s)) {
+        if (!is_well_placed(c, s, i) || is_current(c, s, i, spec, values) ||
+            !node_lives(c, instance_node(i)))
+            continue;
+        if (ulid_equal(instance_id(i), instance))
+            return rank;
+        rank++;
+    }
+    return PROGRESS_NO_RANK;
+}
+
+/* What was there has done its work, whatever became of the host. */
+static bool is_over(const struct catalog *c, const struct placement *p)
+{
+    const struct instance *i = catalog_placed(c, p);
+
+    return i && i->succeeded && instance_done(i);
+}
+
+void progress_look(const struct catalog *c, const struct service *s, struct progress *ret)
+{
+    struct placement *p;
+    uint32_t placed = 0;
+
+    *ret = (struct progress){.wanted = service_wanted(c, s)};
+    count_well(c, s, ret);
+    TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
+    {
+        if (!service_wants_slot(c, s, &p->slot) || ulid_is_zero(&p->row.node) ||
+            (!node_lives(c, &p->row.node) && !placement_answers(c, p) && !is_over(c, p)))
+            continue;
+        const struct instance *i = catalog_placed(c, p);
+
+        placed++;
+        if (!i || is_well(c, i))
+            continue;
+        if (!ret->sick)
+            ret->sick = i;
+        if (!ret->tries && tries(c, s, i))
+            ret->tries = i;
+    }
+    ret->lost = ret->wanted > placed ? ret->wanted - placed : 0;
+}
+
+bool progress_settled(const struct catalog *c, const struct service *s, const struct progress *p)
+{
+    if (s->job)
+        return service_spec(c, s)->job.kind != JOB_KIND_ONCE || service_succeeded(s);
+    return p->changed == p->wanted &&
+           service_running(c, s) + service_finished(s, /* well= */ true) == p->wanted;
+}

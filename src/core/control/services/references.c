@@ -1,0 +1,140 @@
+#include "core/control/services/references.h"
+
+#include "core/control/catalog/spec_fields.h"
+#include "lib/base/nearest.h"
+
+#include <string.h>
+
+struct search {
+    uint32_t skip;
+    struct reference *found;
+};
+
+static bool skip_reference(void *arg, const struct spec_value *value)
+{
+    struct search *search = arg;
+    bool optional = value->field->rule.names == WIRE_NAMES_SERVICE_OR_TAG;
+    const char *key = optional ? "traffic" : value->field->name;
+
+    if (search->skip-- > 0)
+        return true;
+    if (spec_value_is(value, "affinity_rule.service"))
+        key = affinity_kind_name(((const struct affinity_rule *)value->owner)->kind);
+    else if (bytes_equal_str(bytes_str(key), "service"))
+        key = value->top->name;
+    *search->found = (struct reference){key, *value->text, optional};
+    return false;
+}
+
+/* The reference with this number; false: there are fewer. */
+static bool reference_at(const struct service_spec *spec, uint32_t at, struct reference *ret)
+{
+    return !spec_walk_names(spec, SPEC_NAMES(SERVICE) | SPEC_NAMES(SERVICE_OR_TAG), skip_reference,
+                            &(struct search){at, ret});
+}
+
+bool references_next(const struct service_spec *spec, uint32_t *at, struct reference *ret)
+{
+    while (spec && reference_at(spec, (*at)++, ret)) {
+        if (ret->name.len && !memchr(ret->name.data, '@', ret->name.len)) /* of another cluster */
+            return true;
+    }
+    return false;
+}
+
+/* Under which key it holds the name; NULL: it does not. */
+static const char *key_of(const struct service_spec *spec, struct bytes name)
+{
+    struct reference ref;
+
+    if (!spec)
+        return NULL;
+    if (bytes_equal(spec->folder, name))
+        return "data";
+    if (bytes_equal(spec->name, name))
+        return "service";
+    for (uint32_t at = 0; references_next(spec, &at, &ref);) {
+        if (bytes_equal(ref.name, name))
+            return ref.key;
+    }
+    return NULL;
+}
+
+bool references_have(const struct service_spec *spec, struct bytes name)
+{
+    return key_of(spec, name) != NULL;
+}
+
+const struct service *references_holder(const struct catalog *c, struct bytes name,
+                                        const char **ret_key)
+{
+    const struct service *s;
+
+    SERVICES_FOREACH(s, c)
+    {
+        *ret_key = s->known ? key_of(service_spec(c, s), name) : NULL;
+        if (*ret_key)
+            return s;
+    }
+    return NULL;
+}
+
+const struct service_spec *references_spec(const struct catalog *c, const struct service *s,
+                                           struct arena *mem)
+{
+    const struct service_spec *spec = service_spec(c, s);
+    struct service_spec *named = spec ? arena_alloc(mem, sizeof(*named)) : NULL;
+
+    if (named) {
+        *named = *spec;
+        named->name = s->row.name;
+    }
+    return named;
+}
+
+bool references_are_one(const struct catalog *c, struct bytes a, struct bytes b)
+{
+    const struct service *s = c->renamed.count ? catalog_find(c, a) : NULL;
+
+    const struct service *named = catalog_named(c, b);
+    const struct service_spec *spec = named ? service_spec(c, named) : NULL;
+
+    if (spec && spec->stack.name.len) /* its data have a name of their own */
+        return bytes_equal(a, spec->folder);
+    return bytes_equal(a, b) || (s && s == catalog_find(c, b));
+}
+
+struct bytes references_nearest(const struct catalog *c, struct bytes name, struct arena *mem)
+{
+    struct arena scratch = {0};
+    const char **names = arena_array(&scratch, c->known, sizeof(*names));
+    const struct service *s;
+    size_t count = 0;
+
+    SERVICES_FOREACH(s, c)
+    {
+        if (s->known)
+            names[count++] = arena_str(&scratch, s->row.name);
+    }
+    const char *near = nearest(name, names, count);
+    struct bytes ret = near ? arena_bytes(mem, bytes_str(near)) : (struct bytes){0};
+
+    arena_deinit(&scratch);
+    return ret;
+}
+
+const struct service *references_data_owner(const struct catalog *c, struct bytes data_name)
+{
+    const struct service *s;
+
+    if (!data_name.len || !memchr(data_name.data, '_', data_name.len)) /* no stack's */
+        return catalog_find(c, data_name);
+    SERVICES_FOREACH(s, c)
+    {
+        const struct service_spec *spec = s->known ? service_spec(c, s) : NULL;
+
+        if (spec && bytes_equal(spec->folder, data_name) && !service_is_alias(c, s))
+            return s;
+    }
+    return NULL;
+}

@@ -1,0 +1,55 @@
+#include "core/control/services/slot_addresses.h"
+
+#include "core/control/catalog/service_status.h"
+#include "lib/base/url.h"
+#include "lib/base/variables.h"
+
+/* As its host chose it, else as the file names it; 0: nobody knows. */
+static uint32_t port_of(const struct catalog *c, const struct service *s,
+                        const struct instance_row *says, struct bytes name)
+{
+    const struct service_spec *spec = service_spec(c, s);
+
+    for (uint32_t k = 0; says && k < says->ports_n; k++) {
+        if (bytes_equal(says->ports[k].name, name))
+            return says->ports[k].port;
+    }
+    for (uint32_t k = 0; spec && k < spec->ports_n; k++) {
+        if (bytes_equal(spec->ports[k].name, name))
+            return spec->ports[k].port;
+    }
+    return 0;
+}
+
+static struct bytes host_of(const struct catalog *c, const struct placement *p,
+                            const struct instance_row *says)
+{
+    const struct member *m = members_get(c->members, &p->row.node);
+
+    if (says && says->addr.len)
+        return says->addr;
+    return m && m->row ? m->row->host : (struct bytes){0};
+}
+
+void slot_address_print(struct buf *out, const struct catalog *c, const struct service *s,
+                        struct bytes which)
+{
+    uint32_t number;
+    struct bytes name;
+
+    if (!variable_slot(which, &number, &name))
+        return;
+    struct slot slot = slot_ordinal(number);
+    const struct placement *p = s ? catalog_placement(s, &slot) : NULL;
+    const struct instance *i = p ? catalog_placed(c, p) : NULL;
+    struct arena mem = {0};
+    const struct instance_row *says = i ? instance_says(i, &mem) : NULL;
+    struct bytes host = p ? host_of(c, p, says) : (struct bytes){0};
+    uint32_t port = host.len ? port_of(c, s, says, name) : 0;
+
+    if (port)
+        hostport_print(out, host, port);
+    else
+        buf_printf(out, "slot-%u.invalid:1", (unsigned)number);
+    arena_deinit(&mem);
+}

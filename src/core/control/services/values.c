@@ -1,0 +1,308 @@
+#include "core/control/services/values.h"
+
+#include "core/control/services/bus.h"
+#include "core/control/services/slot_addresses.h"
+#include "core/network/network_range.h"
+#include "core/state/hash.h"
+#include "lib/base/url.h"
+#include "lib/base/variables.h"
+
+/* Writes one endpoint. */
+typedef void endpoint_printer(struct buf *out, struct bytes host, uint32_t port);
+
+/* For values_hash(): peers of all versions have to agree, and the first ones knew no brackets. */
+static void print_bare(struct buf *out, struct bytes host, uint32_t port)
+{
+    buf_append(out, host.data, host.len);
+    if (port)
+        buf_printf(out, ":%u", (unsigned)port);
+}
+
+static void add_endpoint(struct buf *out, const struct catalog *c, struct bytes service,
+                         endpoint_printer *print)
+{
+    const struct service *s = catalog_find(c, service);
+    struct arena mem = {0};
+    struct instance *i;
+    bool first = true;
+
+    if (!s)
+        return;
+    INSTANCES_FOREACH (i, service_instances(s)) {
+        if (!instance_serves(c, i))
+            continue;
+        if (!first)
+            buf_byte(out, ',');
+        first = false;
+        const struct instance_row *says = instance_says(i, &mem);
+        print(out, says->addr, says->ports_n ? says->ports[0].port : 0);
+    }
+    arena_deinit(&mem);
+}
+
+static void port(struct buf *out, const struct values *v, struct bytes name)
+{
+    for (uint32_t i = 0; i < v->ports_n; i++) {
+        if (bytes_equal(v->ports[i].name, name))
+            buf_printf(out, "%u", v->ports[i].port);
+    }
+}
+
+/* 0,2 */
+static void print_devices(struct buf *out, uint32_t units)
+{
+    const char *comma = "";
+
+    for (uint32_t k = 0; units >> k; k++) {
+        if (!(units >> k & 1))
+            continue;
+        buf_printf(out, "%s%u", comma, (unsigned)k);
+        comma = ",";
+    }
+}
+
+static const struct service_spec *spec_of(const struct catalog *c, struct bytes name)
+{
+    const struct service *s = catalog_find(c, name);
+
+    return s ? service_spec(c, s) : NULL;
+}
+
+static void add_mesh(struct buf *out, const struct values *v, struct bytes service)
+{
+    const struct service_spec *spec = spec_of(v->catalog, service);
+    uint16_t number =
+        spec ? mesh_number_for(v->mesh, spec, v->service) : mesh_number(v->mesh, service);
+
+    if (v->mesh_at && number)
+        buf_printf(out, "%s:%u", ipv4_text(v->mesh_at).s, number);
+    else
+        mesh_address_print(out, number);
+}
+
+static void add_token(struct buf *out, const struct values *v)
+{
+    struct bearer_secret secret = bearer_of_instance(v->token_key, &v->instance, v->token_ms);
+
+    bearer_print(out, v->place, &secret);
+}
+
+/* False: not a variable that is resolved here. */
+static bool expand(struct buf *out, const struct values *v, const struct variable *variable)
+{
+    if (!variable->closed)
+        return false;
+    if (bytes_equal_str(variable->name, "addr"))
+        buf_append(out, v->addr.data, v->addr.len);
+    else if (bytes_equal_str(variable->name, "instance"))
+        buf_str(out, ulid_text(&v->instance).s);
+    else if (bytes_equal_str(variable->name, "slot") && variable->arg.len)
+        slot_address_print(out, v->catalog, catalog_find(v->catalog, v->service), variable->arg);
+    else if (bytes_equal_str(variable->name, "slot"))
+        slot_print(out, &v->slot);
+    else if (bytes_equal_str(variable->name, "token") && v->token_key)
+        add_token(out, v);
+    else if (bytes_equal_str(variable->name, "devices"))
+        print_devices(out, v->devices);
+    else if (bytes_equal_str(variable->name, "endpoint"))
+        add_endpoint(out, v->catalog, variable->arg, hostport_print);
+    else if (bytes_equal_str(variable->name, "mesh"))
+        add_mesh(out, v, variable->arg);
+    else if (bytes_equal_str(variable->name, "port"))
+        port(out, v, variable->arg);
+    else if (bytes_equal_str(variable->name, "messages"))
+        bus_value_print(out, v, variable->arg);
+    else
+        return false;
+    return true;
+}
+
+struct bytes values_resolve(const struct values *v, struct bytes text, struct arena *mem)
+{
+    struct variable variable = {0};
+    struct buf out = {0};
+    size_t copied = 0;
+
+    while (variable_next(text, variable.end, &variable)) {
+        buf_append(&out, text.data + copied, variable.start - copied);
+        if (!expand(&out, v, &variable))
+            buf_append(&out, text.data + variable.start, variable.end - variable.start);
+        copied = variable.end;
+    }
+    if (copied < text.len)
+        buf_append(&out, text.data + copied, text.len - copied);
+    struct bytes ret = arena_bytes(mem, buf_bytes(&out));
+
+    buf_deinit(&out);
+    return ret;
+}
+
+static bool names_address(struct bytes text)
+{
+    struct variable variable = {0};
+
+    while (variable_next(text, variable.end, &variable)) {
+        if (variable.closed && bytes_equal_str(variable.name, "addr"))
+            return true;
+    }
+    return false;
+}
+
+bool values_name_address(const struct service_spec *spec)
+{
+    bool does = false;
+
+    for (uint32_t i = 0; i < spec->argv_n && !does; i++)
+        does = names_address(spec->argv[i]);
+    for (uint32_t i = 0; i < spec->env_n && !does; i++)
+        does = names_address(spec->env[i].value);
+    for (uint32_t i = 0; i < spec->files_n && !does; i++)
+        does = names_address(spec->files[i].text);
+    return does;
+}
+
+/* What is done with each ${endpoint.SERVICE} of a specification. */
+struct walk {
+    const struct catalog *catalog;
+    const struct service_spec *spec;
+    kith_time now_us;
+    kith_time *at_us;
+    bool settled;
+    struct buf *out; /* name and value of each; NULL: not wanted */
+    bool files;      /* those of its files, and no others */
+};
+
+static bool is_needed(const struct service_spec *spec, struct bytes service)
+{
+    for (uint32_t i = 0; i < spec->needs_n; i++) {
+        if (bytes_equal(spec->needs[i], service))
+            return true;
+    }
+    return false;
+}
+
+/* What is only wanted may be absent: at once when it is not to run, else when that has lasted. */
+static bool is_absent_for_good(struct walk *w, const struct service *s)
+{
+    if (!s || !service_wanted(w->catalog, s))
+        return true;
+    if (service_serving(w->catalog, s))
+        return false;
+    kith_time at_us = s->healthy_changed_us + VALUES_ABSENT;
+
+    if (w->now_us < at_us)
+        *w->at_us = kith_time_min(*w->at_us, at_us);
+    return w->now_us >= at_us;
+}
+
+static void walk_endpoint(struct walk *w, struct bytes service)
+{
+    const struct service *s = catalog_find(w->catalog, service);
+
+    if (w->out) {
+        buf_append(w->out, service.data, service.len);
+        buf_byte(w->out, '=');
+        add_endpoint(w->out, w->catalog, service, print_bare);
+        buf_byte(w->out, '\n');
+        return;
+    }
+    if (s && service_ready(w->catalog, s, w->now_us, w->at_us))
+        return;
+    if (is_needed(w->spec, service) || !is_absent_for_good(w, s))
+        w->settled = false;
+}
+
+/* Its address is another one once only some may call it. */
+static void walk_mesh(struct walk *w, struct bytes service)
+{
+    const struct service_spec *spec = w->out ? spec_of(w->catalog, service) : NULL;
+
+    for (uint32_t i = 0; spec && i < spec->mesh.allow_n; i++) {
+        if (bytes_equal(spec->mesh.allow[i], w->spec->name))
+            buf_printf(w->out, "mesh " BYTES_FMT "\n", BYTES_ARG(service));
+    }
+}
+
+/* Nothing is waited for: those that it names may wait for it. */
+static void walk_slot(struct walk *w, struct bytes which)
+{
+    if (!w->out)
+        return;
+    slot_address_print(w->out, w->catalog, catalog_find(w->catalog, w->spec->name), which);
+    buf_byte(w->out, '\n');
+}
+
+static void walk_text(struct walk *w, struct bytes text)
+{
+    struct variable variable = {0};
+
+    while (variable_next(text, variable.end, &variable)) {
+        if (variable.closed && bytes_equal_str(variable.name, "endpoint"))
+            walk_endpoint(w, variable.arg);
+        else if (variable.closed && bytes_equal_str(variable.name, "mesh"))
+            walk_mesh(w, variable.arg);
+        else if (variable.closed && bytes_equal_str(variable.name, "slot") && variable.arg.len)
+            walk_slot(w, variable.arg);
+        else if (variable.closed && bytes_equal_str(variable.name, "messages") && w->out)
+            bus_values_changing(w->out, w->catalog, variable.arg);
+    }
+}
+
+static void walk_spec(struct walk *w, const struct service_spec *spec)
+{
+    for (uint32_t i = 0; w->files && i < spec->files_n; i++)
+        walk_text(w, spec->files[i].text);
+    for (uint32_t i = 0; w->files && i < spec->container.hosts_n; i++)
+        walk_text(w, spec->container.hosts[i].value);
+    if (w->files)
+        return;
+    for (uint32_t i = 0; i < spec->argv_n; i++)
+        walk_text(w, spec->argv[i]);
+    for (uint32_t i = 0; i < spec->env_n; i++)
+        walk_text(w, spec->env[i].value);
+    walk_text(w, spec->check.path);
+    for (uint32_t i = 0; i < spec->check.argv_n; i++)
+        walk_text(w, spec->check.argv[i]);
+}
+
+static uint64_t hash_values(const struct catalog *c, const struct service_spec *spec, bool files)
+{
+    struct buf text = {0};
+    struct walk w = {.catalog = c, .spec = spec, .out = &text, .files = files};
+
+    walk_spec(&w, spec);
+    uint64_t hash = text.len ? hash64(buf_bytes(&text)) : 0;
+
+    buf_deinit(&text);
+    return hash;
+}
+
+uint64_t values_hash(const struct catalog *c, const struct service_spec *spec)
+{
+    return hash_values(c, spec, /* files= */ false);
+}
+
+uint64_t values_of_files(const struct catalog *c, const struct service_spec *spec)
+{
+    return hash_values(c, spec, /* files= */ true);
+}
+
+static bool are_settled(struct walk w)
+{
+    w.settled = true;
+    walk_spec(&w, w.spec);
+    return w.settled;
+}
+
+bool values_settled(const struct catalog *c, const struct service_spec *spec, kith_time now_us,
+                    kith_time *at_us)
+{
+    return are_settled((struct walk){.catalog = c, .spec = spec, .now_us = now_us, .at_us = at_us});
+}
+
+bool values_files_settled(const struct catalog *c, const struct service_spec *spec,
+                          kith_time now_us, kith_time *at_us)
+{
+    return are_settled(
+        (struct walk){.catalog = c, .spec = spec, .now_us = now_us, .at_us = at_us, .files = true});
+}

@@ -1,0 +1,138 @@
+#include "core/control/stacks/bundles.h"
+
+#include "core/control/secrets/sealing.h"
+#include "core/state/hash.h"
+
+#include <string.h>
+
+static const char *key_prefix(struct bytes stack, struct arena *mem)
+{
+    return arena_printf(mem, "stack/%016llx/", (unsigned long long)hash64(stack));
+}
+
+static bool read_key(struct key32 *ret, const struct context *c, const struct state *state,
+                     struct bytes name, struct arena *mem)
+{
+    struct bytes value;
+
+    if (sealing_open(&value, c, state, name, mem) || value.len != sizeof(ret->b))
+        return false;
+    memcpy(ret->b, value.data, value.len);
+    keys_wipe((void *)(uintptr_t)value.data, value.len);
+    return true;
+}
+
+struct stack_key bundles_key(const struct context *c, struct turn *t, const struct stack_row *row,
+                             struct arena *mem)
+{
+    struct stack_key key = {.name = row->key};
+    struct secret_row secret;
+
+    if (row->key.len && keyring_secret(&secret, t->state, row->key) &&
+        secret.generation == row->key_generation && read_key(&key.key, c, t->state, row->key, mem))
+        return key;
+    struct ulid id = turn_ulid(t);
+
+    key.fresh = true;
+    key.name = bytes_str(arena_printf(mem, "%s%s", key_prefix(row->name, mem), ulid_text(&id).s));
+    keys_mac(&key.key, bytes_of(c->own_key.secret.b, sizeof(c->own_key.secret.b)), "kith stack key",
+             key.name);
+    return key;
+}
+
+bool bundles_store_key(const struct context *c, struct turn *t, const struct stack_key *key,
+                       struct stack_row *row)
+{
+    struct bytes value = bytes_of(key->key.b, sizeof(key->key.b));
+    struct arena mem = {0};
+    struct key32 value_key;
+
+    keys_mac(&value_key, value, "kith stack key's key", key->name);
+    struct secret_row secret = {.value = sealed_value(key->name, value, &value_key, &mem),
+                                .set_ms = t->wall_us / KITH_MS};
+    bool stored = sealing_put(c, t, key->name, secret, &value_key) == 0 &&
+                  keyring_secret(&secret, t->state, key->name);
+
+    row->key = key->name;
+    row->key_generation = secret.generation;
+    keys_wipe(&value_key, sizeof(value_key));
+    arena_deinit(&mem);
+    return stored;
+}
+
+void bundles_delete_keys(struct turn *t, struct bytes stack)
+{
+    struct arena mem = {0};
+    struct bytes prefix = bytes_str(key_prefix(stack, &mem));
+    const struct row *row;
+
+    while ((row = state_first(t->state, TABLE_ID_SECRET, prefix)) != NULL &&
+           sealing_delete(t, arena_bytes(&mem, row->key)) == 0)
+        continue;
+    arena_deinit(&mem);
+}
+
+static void bundle_key(struct key32 *ret, const struct key32 *stack_key, const struct ulid *nonce)
+{
+    keys_mac(ret, bytes_of(stack_key->b, sizeof(stack_key->b)), "kith bundle", ulid_bytes(nonce));
+}
+
+bool bundles_seal(struct sealed_bundle *ret, struct turn *t, const struct stack_key *key,
+                  struct bytes stack, const struct bundle *bundle, struct arena *mem)
+{
+    struct buf plain = {0};
+    struct key32 once;
+
+    bundle_encode(&plain, bundle);
+    bool fits = plain.len <= SEALED_BUNDLE_MAX;
+
+    *ret = (struct sealed_bundle){.key = key->name, .nonce = turn_ulid(t)};
+    bundle_key(&once, &key->key, &ret->nonce);
+    if (fits)
+        ret->value = sealed_value(stack, buf_bytes(&plain), &once, mem);
+    keys_wipe(&once, sizeof(once));
+    keys_wipe(plain.data, plain.len);
+    buf_deinit(&plain);
+    return fits;
+}
+
+const char *bundles_open(struct bundle *ret, const struct context *c, const struct state *state,
+                         const struct service_spec *spec, struct arena *mem)
+{
+    struct key32 stack_key, once;
+    struct wire_error err;
+    struct bytes plain;
+
+    *ret = (struct bundle){0};
+    if (!spec->sealed.value.len)
+        return NULL;
+    if (!read_key(&stack_key, c, state, spec->sealed.key, mem))
+        return "this host does not have the stack's key yet: a host that has it must be up";
+    bundle_key(&once, &stack_key, &spec->sealed.nonce);
+    bool opens = sealed_value_open(&plain, spec->stack.name, spec->sealed.value, &once, mem) &&
+                 bundle_decode(ret, plain, mem, &err) == 0;
+
+    keys_wipe(&stack_key, sizeof(stack_key));
+    keys_wipe(&once, sizeof(once));
+    return opens ? NULL : "it is damaged or belongs to another stack: deploy again";
+}
+
+static void wipe(struct bytes value)
+{
+    if (value.len)
+        keys_wipe((void *)(uintptr_t)value.data, value.len);
+}
+
+void bundles_wipe(const struct bundle *bundle)
+{
+    for (uint32_t k = 0; k < bundle->env_n; k++)
+        wipe(bundle->env[k].value);
+    for (uint32_t k = 0; k < bundle->files_n; k++)
+        wipe(bundle->files[k].value);
+    for (uint32_t k = 0; k < bundle->entrypoint_n; k++)
+        wipe(bundle->entrypoint[k]);
+    for (uint32_t k = 0; k < bundle->command_n; k++)
+        wipe(bundle->command[k]);
+    for (uint32_t k = 0; k < bundle->healthcheck_n; k++)
+        wipe(bundle->healthcheck[k]);
+}

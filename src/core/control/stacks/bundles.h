@@ -1,0 +1,37 @@
+#ifndef KITH_CONTROL_BUNDLES_H
+#define KITH_CONTROL_BUNDLES_H
+/*
+ * Sealed bundles: the environment, arguments and secret files of one version of a service.
+ *
+ * The encrypted bundle is a field of the specification. So it is immutable, a change rolls the service, a rollback
+ * restores it, and it is deleted with its version. Its key is derived from the stack's key, an unlisted secret that
+ * secrets/sealing.h keeps sealed to the current hosts. After a host was removed from the cluster, new bundles get a new
+ * stack key. The stack's name is authenticated with a bundle, so a copy in another stack cannot be opened.
+ */
+#include "core/control/common/context.h"
+#include "core/wire/gen/stack.h"
+
+struct stack_key {
+    struct bytes name; /* of the secret */
+    struct key32 key;
+    bool fresh; /* it is not stored yet */
+};
+
+/* The key for new bundles of a stack: the row's, or a fresh one. The caller wipes it. Writes nothing. */
+struct stack_key bundles_key(const struct context *c, struct turn *t, const struct stack_row *row,
+                             struct arena *mem);
+/* Stores a fresh key, and records it in *row. False: this host cannot write now. */
+bool bundles_store_key(const struct context *c, struct turn *t, const struct stack_key *key,
+                       struct stack_row *row);
+void bundles_delete_keys(struct turn *t, struct bytes stack);
+
+/* False: it is larger than SEALED_BUNDLE_MAX. */
+bool bundles_seal(struct sealed_bundle *ret, struct turn *t, const struct stack_key *key,
+                  struct bytes stack, const struct bundle *bundle, struct arena *mem);
+/* Returns NULL, or why it cannot be opened. A service without a bundle has an empty one. *ret points into mem. */
+const char *bundles_open(struct bundle *ret, const struct context *c, const struct state *state,
+                         const struct service_spec *spec, struct arena *mem);
+/* Overwrites the values of an opened bundle. */
+void bundles_wipe(const struct bundle *bundle);
+
+#endif

@@ -1,0 +1,50 @@
+#ifndef KITH_CONTROL_STACK_ROWS_H
+#define KITH_CONTROL_STACK_ROWS_H
+/*
+ * The rows of table stack: one for each stack, and one for each service, volume and network that a stack owns.
+ *
+ * A service belongs to the stack that its specification names. Its ownership row repeats that for the threads that
+ * check permissions, which have no specifications (core/auth/rolebook.h). A volume's row outlives `kith down`, so that
+ * no other stack gets its data.
+ */
+#include "core/control/common/context.h"
+#include "core/wire/gen/stack.h"
+
+enum stack_row_kind {
+    STACK_ITSELF = 'S',
+    STACK_SERVICE = ROLEBOOK_STACK_SERVICE,
+    STACK_VOLUME = 'v',
+    STACK_NETWORK = 'n',
+    STACK_PUSHED_TAG = 'i', /* core/control/storage/pushed_tags.h */
+};
+
+/* The result lies in mem. False: there is no such row. */
+bool stack_row_get(const struct state *state, enum stack_row_kind kind, struct bytes name,
+                   struct stack_row *ret, struct arena *mem);
+/* The stack that owns this name; empty: none. */
+struct bytes stack_owner(const struct state *state, enum stack_row_kind kind, struct bytes name,
+                         struct arena *mem);
+/* The stack that a volume was created for, else the one that has declared it; empty: none. */
+struct bytes stack_volume_owner(const struct catalog *c, const struct state *state,
+                                struct bytes name, struct arena *mem);
+/* Writes nothing if the row has this value already. */
+void stack_row_put(struct context *c, struct turn *t, enum stack_row_kind kind, struct bytes name,
+                   const struct stack_row *row);
+void stack_row_delete(struct context *c, struct turn *t, enum stack_row_kind kind,
+                      struct bytes name);
+
+struct stack_names {
+    struct bytes *items; /* ordered */
+    uint32_t count;
+};
+
+/* The names of this kind that a stack owns. With an empty `stack`, those of all stacks. */
+struct stack_names stack_owned(const struct state *state, enum stack_row_kind kind,
+                               struct bytes stack, struct arena *mem);
+
+/* The name that a service's slots keep their data under. No service outside a stack can have it. */
+struct bytes stack_data_name(struct bytes service, const struct ulid *stack_id, struct arena *mem);
+/* Whether stack_data_name() gave this name to a service of that stack. */
+bool stack_has_data_name(const struct ulid *stack_id, struct bytes name);
+
+#endif

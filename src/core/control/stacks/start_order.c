@@ -1,0 +1,93 @@
+#include "core/control/stacks/start_order.h"
+
+static bool is_current(const struct instance *i, const struct instance_row *says,
+                       const struct ulid *spec_id)
+{
+    return ulid_equal(&says->spec, spec_id) && says->restart_stamp == i->service->row.restart_stamp;
+}
+
+struct standing {
+    bool started, healthy, failed;
+};
+
+static struct standing standing_of(const struct catalog *c, const struct service *s)
+{
+    struct standing is = {0};
+    struct arena mem = {0};
+    const struct instance *i;
+
+    INSTANCES_FOREACH (i, service_instances(s)) {
+        const struct instance_row *says = instance_says(i, &mem);
+
+        if (!is_current(i, says, &s->row.spec))
+            continue;
+        is.started |= i->done || (instance_runs(c, i) && says->pid);
+        is.healthy |= instance_healthy(c, i);
+        is.failed |= (i->done && !i->succeeded) || i->state == INSTANCE_STATE_FAILED ||
+                     i->state == INSTANCE_STATE_UNHEALTHY;
+    }
+    arena_deinit(&mem);
+    return is;
+}
+
+static bool has_completed(const struct catalog *c, const struct service *s)
+{
+    struct ulid applied = service_applied(s);
+
+    if (!ulid_equal(&applied, &s->row.spec)) /* what completed is the version before a rollback */
+        return false;
+    return s->job ? service_succeeded(s)
+                  : service_finished(s, /* well= */ true) >= service_wanted(c, s);
+}
+
+static bool holds(const struct catalog *c, const struct start_dependency *d)
+{
+    const struct service *s = catalog_find(c, d->service);
+
+    if (!s || !service_active(c, s))
+        return d->optional;
+    if (!s->job && !service_wanted(c, s))
+        return true;
+    struct standing is = standing_of(c, s);
+
+    if (d->optional && is.failed)
+        return true;
+    if (d->condition == START_CONDITION_COMPLETED)
+        return has_completed(c, s);
+    return s->job || (d->condition == START_CONDITION_HEALTHY ? is.healthy : is.started);
+}
+
+const struct start_dependency *start_order_unmet(const struct catalog *c,
+                                                 const struct service_spec *spec)
+{
+    for (uint32_t k = 0; k < spec->depends_on_n; k++) {
+        if (!holds(c, &spec->depends_on[k]))
+            return &spec->depends_on[k];
+    }
+    return NULL;
+}
+
+bool start_order_has_begun(const struct service *s, const struct ulid *spec_id,
+                           const struct ulid *self)
+{
+    struct arena mem = {0};
+    const struct instance *i;
+    bool begun = false;
+
+    INSTANCES_FOREACH (i, service_instances(s)) {
+        if (begun || (self && ulid_equal(instance_id(i), self)))
+            continue;
+        const struct instance_row *says = instance_says(i, &mem);
+
+        begun = says->started_ms && !says->waits_n && is_current(i, says, spec_id);
+    }
+    arena_deinit(&mem);
+    return begun;
+}
+
+const char *start_order_goal(enum start_condition condition)
+{
+    return condition == START_CONDITION_HEALTHY     ? "to become healthy"
+           : condition == START_CONDITION_COMPLETED ? "to complete"
+                                                    : "to start";
+}

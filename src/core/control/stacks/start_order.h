@@ -1,0 +1,26 @@
+#ifndef KITH_CONTROL_START_ORDER_H
+#define KITH_CONTROL_START_ORDER_H
+/*
+ * depends_on. It orders the first start of a version, and a cold start. Unlike `needs`, it never delays a failover or a
+ * restart after a crash, and nothing happens to a running instance when a dependency fails.
+ *
+ * A condition is judged by the version of the dependency that is to run, so that an application waits for the migration
+ * that was deployed with it.
+ */
+#include "core/control/catalog/service_status.h"
+
+/* After a host has booted, its instances wait for their dependencies at most this long. */
+#define START_ORDER_COLD (2 * KITH_MIN)
+
+/* The first dependency whose condition does not hold; NULL: all hold. */
+const struct start_dependency *start_order_unmet(const struct catalog *c,
+                                                 const struct service_spec *spec);
+
+/* Whether an instance other than `self` (may be NULL) has started with this version since the last restart command. */
+bool start_order_has_begun(const struct service *s, const struct ulid *spec_id,
+                           const struct ulid *self);
+
+/* "to start", "to become healthy" or "to complete". */
+const char *start_order_goal(enum start_condition condition);
+
+#endif

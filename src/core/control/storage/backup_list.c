@@ -1,0 +1,197 @@
+#include "core/control/storage/backup_list.h"
+
+#include "core/control/catalog/service_status.h"
+#include "core/control/common/reply.h"
+#include "core/control/placement/backup_scope.h"
+#include "core/control/placement/hold.h"
+#include "core/wire/text.h"
+
+#include <stdlib.h>
+
+struct listing {
+    const struct context *c;
+    const struct turn *t;
+    struct buf items; /* of struct backup_info */
+    struct arena mem;
+};
+
+static enum backup_state state_of(const struct listing *l, const struct service *s,
+                                  const struct backup_scope *scope,
+                                  const struct backup_status_row *status)
+{
+    const struct backup_spec *backup = service_spec(&l->c->catalog, s)->backup;
+
+    if (!node_lives(&l->c->catalog, &scope->node))
+        return BACKUP_STATE_UNAVAILABLE;
+    if (status->activity >= BACKUP_ACTIVITY_FETCHING)
+        return BACKUP_STATE_RESTORING;
+    if (!backup)
+        return BACKUP_STATE_OFF;
+    if (status->failures)
+        return BACKUP_STATE_FAILED;
+    if (backup_is_overdue(backup, backup_age_ms(s, status, l->t->wall_us / KITH_MS)))
+        return BACKUP_STATE_OVERDUE;
+    if (status->activity == BACKUP_ACTIVITY_SAVING)
+        return BACKUP_STATE_RUNNING;
+    return backup_is_elsewhere(s, backup, status) ? BACKUP_STATE_PENDING : BACKUP_STATE_OK;
+}
+
+static struct bytes message_of(struct listing *l, const struct service *s,
+                               const struct backup_status_row *status)
+{
+    const struct service_spec *spec = service_spec(&l->c->catalog, s);
+    const struct mount_spec *path = hold_host_path(spec);
+    const char *text = NULL;
+
+    if (status->message.len || !spec->backup)
+        return spec->backup ? status->message : (struct bytes){0};
+    if (status->saved_ms && backup_is_elsewhere(s, spec->backup, status))
+        text =
+            "the last backup is at the former target, or under the former name, which --from reads";
+    else if (path)
+        text = arena_printf(&l->mem, "the host path " BYTES_FMT " is not backed up",
+                            BYTES_ARG(path->host));
+    else if (!status->saved_ms && status->activity == BACKUP_ACTIVITY_IDLE)
+        text = "the first backup waits for a healthy instance, and for that of the first slot";
+    return wire_text_make(&l->mem, bytes_str(text ? text : ""), BACKUP_INFO_MESSAGE_MAX);
+}
+
+static struct backup_info describe(struct listing *l, const struct service *s,
+                                   const struct backup_scope *scope,
+                                   const struct backup_status_row *status)
+{
+    const struct service_spec *spec = service_spec(&l->c->catalog, s);
+    struct bytes *parts = arena_array(&l->mem, scope->parts_n, sizeof(*parts));
+    int64_t now_ms = l->t->wall_us / KITH_MS;
+
+    for (uint32_t k = 0; k < scope->parts_n; k++)
+        parts[k] = scope->parts[k].name;
+    return (struct backup_info){
+        .service = s->row.name,
+        .slot = scope->slot_name,
+        .host = node_name(&l->c->catalog, &scope->node),
+        .state = state_of(l, s, scope, status),
+        .repository = spec->backup ? backup_source_of(spec->backup, s->row.name, &l->mem).repository
+                                   : (struct bytes){0},
+        .parts = parts,
+        .parts_n = scope->parts_n,
+        .saved_ms = status->saved_ms,
+        .age_ms = status->saved_ms ? backup_age_ms(s, status, now_ms) : 0,
+        .next_ms = spec->backup ? backup_next_ms(s, spec->backup, status, now_ms) : 0,
+        .snapshot = status->snapshot,
+        .paused_ms = status->paused_ms,
+        .message = message_of(l, s, status),
+        .request = status->request,
+        .outcome = status->outcome,
+        .result = status->outcome == BACKUP_OUTCOME_PENDING ? (struct bytes){0} : status->result};
+}
+
+static void add_service(struct listing *l, const struct service *s, bool is_named)
+{
+    const struct backup_scope *scopes;
+    uint32_t n = backup_scopes(&scopes, &l->c->catalog, s, &l->mem);
+    struct backup_info info = {.service = s->row.name,
+                               .message = bytes_str("the service has no data yet")};
+
+    if (!n && s->backed_up)
+        buf_append(&l->items, &info, sizeof(info));
+    for (uint32_t k = 0; k < n; k++) {
+        struct backup_status_row status =
+            backup_status_of(l->t->state, &s->id, &scopes[k].slot, &l->mem);
+
+        info = describe(l, s, &scopes[k], &status);
+        if (s->backed_up || is_named)
+            buf_append(&l->items, &info, sizeof(info));
+    }
+}
+
+static int compare(const void *a, const void *b)
+{
+    const struct backup_info *x = a, *y = b;
+    int order = bytes_compare(x->service, y->service);
+
+    if (order || x->slot.len != y->slot.len)
+        return order ? order : (int)x->slot.len - (int)y->slot.len;
+    return bytes_compare(x->slot, y->slot);
+}
+
+static void answer(struct listing *l, struct turn *t, const struct incoming *in)
+{
+    struct bytes copy = buf_bytes(&l->items);
+    size_t n = copy.len / sizeof(struct backup_info);
+    struct buf out = {0};
+
+    if (n > BACKUP_LIST_BACKUPS_MAX_ITEMS) {
+        turn_fail(t, in, FAIL_CODE_REJECTED, "there are too many backups to list: name a service");
+        return;
+    }
+    if (n)
+        qsort(l->items.data, n, sizeof(struct backup_info), compare);
+    backup_list_encode(&out, &(struct backup_list){(const void *)copy.data, (uint32_t)n});
+    reply_send(t, in, WIRE_BACKUP_LIST, &out);
+    buf_deinit(&out);
+}
+
+void backup_list_answer(const struct context *c, struct turn *t, const struct incoming *in)
+{
+    struct listing l = {.c = c, .t = t};
+    struct get_backups request;
+    struct wire_error err;
+    const struct service *s;
+
+    if (get_backups_decode(&request, in->payload, &l.mem, &err) != 0) {
+        reply_bad(t, in, &err);
+    } else if (!request.service.len) {
+        SERVICES_FOREACH(s, &c->catalog)
+        {
+            if (s->backed_up && service_kept(&c->catalog, s))
+                add_service(&l, s, /* is_named= */ false);
+        }
+        answer(&l, t, in);
+    } else if ((s = catalog_find(&c->catalog, request.service)) != NULL &&
+               service_kept(&c->catalog, s)) {
+        add_service(&l, s, /* is_named= */ true);
+        answer(&l, t, in);
+    } else {
+        turn_fail(t, in, FAIL_CODE_NOT_FOUND, "there is no service " BYTES_FMT,
+                  BYTES_ARG(request.service));
+    }
+    buf_deinit(&l.items);
+    arena_deinit(&l.mem);
+}
+
+int64_t backup_list_saved_ms(const struct turn *t, const struct service *s, const struct volume *v)
+{
+    struct slot first = slot_ordinal(0);
+    struct arena mem = {0};
+    struct backup_status_row status = s->backed_up
+                                          ? backup_status_of(t->state, &s->id, &first, &mem)
+                                          : (struct backup_status_row){0};
+    int64_t saved_ms = 0;
+
+    for (uint32_t k = 0; k < status.volumes_n; k++) {
+        if (ulid_equal(&status.volumes[k], &v->id))
+            saved_ms = status.saved_ms;
+    }
+    arena_deinit(&mem);
+    return saved_ms;
+}
+
+struct backup_metrics backup_list_metrics(const struct context *c, const struct turn *t,
+                                          const struct service *s)
+{
+    struct arena mem = {0};
+    const struct backup_scope *scopes;
+    uint32_t n = backup_scopes(&scopes, &c->catalog, s, &mem);
+    struct backup_metrics ret = {.service = s->row.name, .complete = n > 0};
+
+    for (uint32_t k = 0; k < n && ret.complete; k++) {
+        struct backup_status_row status = backup_status_of(t->state, &s->id, &scopes[k].slot, &mem);
+        uint64_t age_ms = backup_age_ms(s, &status, t->wall_us / KITH_MS);
+
+        ret.complete = status.saved_ms != 0;
+        ret.age_ms = age_ms > ret.age_ms ? age_ms : ret.age_ms;
+    }
+    arena_deinit(&mem);
+    return ret;
+}

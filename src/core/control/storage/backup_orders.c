@@ -1,0 +1,112 @@
+#include "core/control/storage/backup_orders.h"
+
+#include "core/control/catalog/spec_fields.h"
+#include "core/control/secrets/sealing.h"
+#include "lib/base/name_syntax.h"
+
+static const char *open_secret(struct bytes *ret, const struct context *c, const struct turn *t,
+                               struct bytes name, struct arena *mem)
+{
+    const char *why = label_ok(name) ? sealing_open(ret, c, t->state, name, mem) : "is not valid";
+
+    return why ? arena_printf(mem, "it needs the secret " BYTES_FMT ", which %s", BYTES_ARG(name),
+                              why)
+               : NULL;
+}
+
+const char *backup_order_open(struct backup_order *order, const struct context *c,
+                              const struct turn *t, const struct backup_source *source,
+                              struct arena *mem)
+{
+    const char *why = open_secret(&order->password, c, t, source->password, mem);
+
+    order->repository = source->repository;
+    if (!why && source->credentials.len)
+        why = open_secret(&order->credentials, c, t, source->credentials, mem);
+    return why;
+}
+
+struct secret_names {
+    struct backup_secret *items;
+    uint32_t count;
+    const struct backup_spec *backup;
+};
+
+/* A name that is no label is a file of the stack's bundle, which comes from the project's directory. */
+static bool collect(void *arg, const struct spec_value *value)
+{
+    struct secret_names *all = arg;
+
+    if (value->field->rule.needs != WIRE_NEEDS_SECRET || value->owner == all->backup ||
+        !value->text || !label_ok(*value->text))
+        return true;
+    for (uint32_t k = 0; k < all->count; k++) {
+        if (bytes_equal(all->items[k].name, *value->text))
+            return true;
+    }
+    all->items[all->count++].name = *value->text;
+    return true;
+}
+
+_Static_assert(BACKUP_ORDER_SECRETS_MAX_ITEMS >=
+                   SERVICE_SPEC_SECRETS_MAX_ITEMS + CONTAINER_SPEC_MOUNTS_MAX_ITEMS + 8,
+               "an order holds all secrets of a service");
+
+const char *backup_order_add_secrets(struct backup_order *order, const struct context *c,
+                                     const struct turn *t, const struct service_spec *spec,
+                                     struct arena *mem)
+{
+    struct secret_names all = {
+        .items = arena_array(mem, BACKUP_ORDER_SECRETS_MAX_ITEMS, sizeof(*all.items)),
+        .backup = spec->backup};
+    const char *why = NULL;
+
+    (void)spec_walk(spec, collect, &all);
+    order->secrets = all.items;
+    for (uint32_t k = 0; k < all.count && !why; k++) {
+        struct backup_secret *next = &all.items[order->secrets_n];
+
+        /* A registry login can be removed while a service names it. */
+        if (!state_get(t->state, TABLE_ID_SECRET, all.items[k].name))
+            continue;
+        next->name = all.items[k].name;
+        why = open_secret(&next->value, c, t, next->name, mem);
+        order->secrets_n += !why;
+    }
+    return why;
+}
+
+void backup_order_send(struct turn *t, const struct backup_order *order, uint64_t number)
+{
+    struct buf encoded = {0};
+
+    backup_order_encode(&encoded, order);
+    effects_add(t->out, &(struct effect){.kind = EFFECT_DATA_BACKUP,
+                                         .wait = state_unstored(t->state),
+                                         .data_backup = {.number = number,
+                                                         .workspace = order->workspace,
+                                                         .order = buf_bytes(&encoded)}});
+    keys_wipe(encoded.data, encoded.len);
+    buf_deinit(&encoded);
+}
+
+void backup_order_cancel(struct turn *t, struct bytes workspace)
+{
+    effects_add(t->out, &(struct effect){.kind = EFFECT_DATA_BACKUP,
+                                         .wait = state_unstored(t->state),
+                                         .data_backup.workspace = workspace});
+}
+
+static void wipe(struct bytes value)
+{
+    if (value.len)
+        keys_wipe((void *)(uintptr_t)value.data, value.len);
+}
+
+void backup_order_wipe(const struct backup_order *order)
+{
+    wipe(order->password);
+    wipe(order->credentials);
+    for (uint32_t k = 0; k < order->secrets_n; k++)
+        wipe(order->secrets[k].value);
+}

@@ -1,0 +1,736 @@
+#include "core/control/storage/backup_runs.h"
+
+#include "core/control/catalog/restore_drill.h"
+#include "core/control/catalog/service_status.h"
+#include "core/control/host/checking.h"
+#include "core/control/host/fencing.h"
+#include "core/control/host/launch.h"
+#include "core/control/host/mounting.h"
+#include "core/control/placement/backup_scope.h"
+#include "core/control/storage/backup_orders.h"
+#include "core/state/hash.h"
+#include "core/state/journal.h"
+#include "core/wire/text.h"
+#include "lib/base/mem.h"
+#include "lib/calendar/civil.h"
+
+#include <string.h>
+
+#define STATUS_KEPT_MS  (INT64_C(400) * 24 * 3600 * 1000) /* the row outlives its service */
+#define SWEEP_WORKSPACE "sweep"
+#define AFTER_START     (15 * KITH_SEC)
+
+enum step {
+    STEP_IDLE,
+    STEP_PREPARE,
+    STEP_PREPARED, /* waits until no writer is starting or stopping */
+    STEP_CAPTURE,
+    STEP_UPLOAD,
+    STEP_FETCH,
+    STEP_FETCHED, /* waits until every user has stopped */
+    STEP_REPLACE,
+};
+
+struct backup_run {
+    struct backup_run *next;
+    struct ulid service;
+    struct slot slot;
+    char workspace[2 * ULID_TEXT_LEN + 2];
+    bool wanted;
+    enum step step;
+    uint64_t number;        /* of the task under way; 0: none */
+    struct buf why, result; /* of the last task */
+    kith_time began_us;
+    uint64_t subject;    /* subject_of() at the start; 0: a former daemon has started it */
+    int64_t captured_ms; /* the backup has nothing that was written later */
+    uint32_t paused_ms;
+    bool prunes;
+    struct ulid client; /* of a restore: the host that was asked, */
+    kith_time heard_us; /* and when that was last seen alive */
+};
+
+/* One look at one slot. */
+struct visit {
+    struct backup_runs *all;
+    struct locals *locals;
+    struct context *c;
+    struct turn *t;
+    const struct service *service;
+    const struct service_spec *spec;
+    const struct backup_scope *scope;
+    struct backup_run *run;
+    struct backup_status_row status;
+    bool
+        is_first; /* of the service's slots. Only that one creates the repository: restic has no lock for it */
+    bool has_repository; /* some slot has saved to it */
+    int64_t now_ms;
+    struct arena *mem;
+};
+
+static void free_run(struct backup_run **at)
+{
+    struct backup_run *run = *at;
+
+    *at = run->next;
+    buf_deinit(&run->why);
+    buf_deinit(&run->result);
+    mem_free(run);
+}
+
+void backup_runs_deinit(struct backup_runs *all)
+{
+    while (all->first)
+        free_run(&all->first);
+}
+
+/* ---- the lock ---- */
+
+static struct data_lock lock_of(const struct visit *v, enum data_lock_mode mode)
+{
+    struct data_lock lock = {.mode = mode, .service = v->service->id, .slot = v->scope->slot};
+
+    for (uint32_t k = 0; k < v->scope->parts_n; k++) {
+        const struct backup_part *part = &v->scope->parts[k];
+
+        lock.has_directory |= part->directory.len > 0;
+        if ((!part->directory.len || volumes_get(&v->c->catalog.volumes, &part->id)) &&
+            lock.volumes_n < BACKUP_VOLUMES_MAX)
+            lock.volumes[lock.volumes_n++] = part->id;
+    }
+    return lock;
+}
+
+static bool has_lock(const struct context *c, const struct backup_run *run)
+{
+    return c->data_lock.mode != DATA_LOCK_NONE &&
+           ulid_equal(&c->data_lock.service, &run->service) &&
+           slot_compare(&c->data_lock.slot, &run->slot) == 0;
+}
+
+/* An instance that had used up its restarts on the former data gets a new chance. */
+static void unlock(struct locals *locals, struct context *c, const struct turn *t,
+                   const struct backup_run *run)
+{
+    struct local *i;
+
+    if (!has_lock(c, run))
+        return;
+    TREE_FOREACH_FROM(i, local_tree, locals_first(locals))
+    {
+        if (i->paused)
+            checking_pause(i, /* paused= */ false, t->now_us);
+        if (c->data_lock.mode != DATA_LOCK_REPLACE || !mounting_is_locked(c, &c->data_lock, i))
+            continue;
+        i->retry_us = t->now_us;
+        if (i->state == INSTANCE_STATE_FAILED && !i->run_ms)
+            i->state = INSTANCE_STATE_STOPPED;
+    }
+    c->data_lock = (struct data_lock){0};
+    c->dirty = true;
+}
+
+/* ---- the status ---- */
+
+static bool write_status(struct visit *v, enum backup_activity activity)
+{
+    struct backup_key key = backup_key(BACKUP_STATUS, &v->service->id, &v->scope->slot);
+    struct buf value = {0};
+
+    v->status.node = v->c->self;
+    v->status.activity = activity;
+    backup_status_row_encode(&value, &v->status);
+    int r = state_put(v->t->state, TABLE_ID_BACKUP, bytes_of(key.b, key.len), buf_bytes(&value),
+                      /* major= */ 0, v->now_ms + STATUS_KEPT_MS);
+
+    buf_deinit(&value);
+    return r == 0;
+}
+
+static struct bytes text_of(const struct visit *v, const char *text)
+{
+    return wire_text_make(v->mem, bytes_str(text), BACKUP_STATUS_ROW_RESULT_MAX);
+}
+
+static void report(const struct visit *v, const char *what, const char *text)
+{
+    journal_add(v->t->journal, v->now_ms, what, v->service->row.name, "slot " BYTES_FMT ": %s",
+                BYTES_ARG(v->scope->slot_name), text);
+}
+
+static void finish(struct visit *v, enum backup_outcome outcome, const char *result)
+{
+    unlock(v->locals, v->c, v->t, v->run);
+    v->run->step = STEP_IDLE;
+    if (!ulid_is_zero(&v->status.request) && v->status.outcome == BACKUP_OUTCOME_PENDING) {
+        v->status.outcome = outcome;
+        v->status.result = text_of(v, result);
+    }
+    (void)write_status(v, BACKUP_ACTIVITY_IDLE);
+    buf_reset(&v->run->why);
+}
+
+/* The event leaves out the reason, which may quote a command's output. */
+static void fail(struct visit *v, const char *why)
+{
+    bool restores = v->run->step >= STEP_FETCH;
+
+    effect_log(v->t->out, LOG_WARN_, "the %s of " BYTES_FMT "/" BYTES_FMT " has failed: %s",
+               restores ? "restore" : "backup", BYTES_ARG(v->service->row.name),
+               BYTES_ARG(v->scope->slot_name), why);
+    if (restores || !v->status.failures)
+        report(v, restores ? "restore-failed" : "backup-failed",
+               restores ? "`kith backups -o wide` shows the reason"
+                        : "`kith backups` shows the reason");
+    if (!restores) {
+        v->status.failures += v->status.failures < UINT32_MAX;
+        v->status.failed_ms = v->now_ms;
+        v->status.failed_version = v->service->row.spec;
+        v->status.message = text_of(v, why);
+    }
+    finish(v, BACKUP_OUTCOME_FAILED, why);
+}
+
+/* ---- tasks ---- */
+
+static struct backup_order order_of(const struct visit *v, enum backup_task task)
+{
+    return (struct backup_order){.task = task,
+                                 .workspace = bytes_str(v->run->workspace),
+                                 .slot = v->scope->slot_name,
+                                 .parts = v->scope->parts,
+                                 .parts_n = v->scope->parts_n,
+                                 .request = v->status.request};
+}
+
+/* `wrong`: why the order is incomplete; NULL: it is sent. */
+static void send_order(struct visit *v, enum step step, const struct backup_order *order,
+                       const char *wrong)
+{
+    v->run->step = step;
+    buf_reset(&v->run->why);
+    if (wrong) {
+        fail(v, wrong);
+    } else {
+        v->run->number = ++v->c->transfers;
+        backup_order_send(v->t, order, v->run->number);
+    }
+    backup_order_wipe(order);
+}
+
+static struct backup_result result_of(const struct visit *v)
+{
+    struct backup_result result;
+    struct wire_error err;
+
+    if (backup_result_decode(&result, buf_bytes(&v->run->result), v->mem, &err) != 0)
+        return (struct backup_result){0};
+    return result;
+}
+
+/* What has to stay the same from the first task to the last. */
+static uint64_t subject_of(const struct visit *v)
+{
+    struct backup_order order = {.parts = v->scope->parts, .parts_n = v->scope->parts_n};
+    struct buf encoded = {0};
+
+    if (v->run->step < STEP_FETCH && v->spec->backup)
+        order.repository =
+            backup_source_of(v->spec->backup, v->service->row.name, v->mem).repository;
+    backup_order_encode(&encoded, &order);
+    uint64_t hash = hash64(buf_bytes(&encoded)) | 1;
+
+    buf_deinit(&encoded);
+    return hash;
+}
+
+static void begin(struct visit *v, enum step step, enum backup_activity activity)
+{
+    if (v->run->number) /* a restore does not wait for a backup */
+        backup_order_cancel(v->t, bytes_str(v->run->workspace));
+    unlock(v->locals, v->c, v->t, v->run);
+    v->run->number = 0;
+    v->run->step = step;
+    v->run->began_us = v->t->now_us;
+    v->run->subject = subject_of(v);
+    (void)write_status(v, activity);
+}
+
+/* ---- a backup ---- */
+
+static struct local *healthy_instance(const struct visit *v)
+{
+    struct local *i;
+
+    TREE_FOREACH_FROM(i, local_tree, locals_first(v->locals))
+    {
+        if (ulid_equal(&i->service, &v->service->id) &&
+            slot_compare(&i->slot, &v->scope->slot) == 0 && i->phase == PHASE_UP &&
+            i->state == INSTANCE_STATE_RUNNING)
+            return i;
+    }
+    return NULL;
+}
+
+static bool should_run(const struct visit *v)
+{
+    return service_wants_slot(&v->c->catalog, v->service, &v->scope->slot);
+}
+
+static void prepare(struct visit *v, bool force)
+{
+    const struct backup_spec *backup = v->spec->backup;
+    struct backup_source source = backup_source_of(backup, v->service->row.name, v->mem);
+    struct backup_order order = order_of(v, BACKUP_TASK_PREPARE);
+    const char *wrong = backup_order_open(&order, v->c, v->t, &source, v->mem);
+    struct local *i = backup->before.argv_n && should_run(v) ? healthy_instance(v) : NULL;
+
+    order.may_create = v->is_first && (force || !v->has_repository);
+    order.may_differ = force || v->status.restored;
+    order.pause_ms = backup->pause_ms;
+    if (i) {
+        struct values values = launch_values(v->c, i);
+
+        order.before = launch_hook(&values, &backup->before, v->mem);
+        order.instances = &i->id;
+        order.instances_n = 1;
+    } else if (backup->before.argv_n && should_run(v)) {
+        wrong = "the command under `before` needs a healthy instance";
+    }
+    if (!wrong && wire_check(&hook_spec_struct, &order.before, &(struct wire_error){0}))
+        wrong = "an argument of the command under `before` is too long";
+    begin(v, STEP_PREPARE, BACKUP_ACTIVITY_SAVING);
+    v->run->paused_ms = 0;
+    send_order(v, STEP_PREPARE, &order, wrong);
+}
+
+static void capture(struct visit *v)
+{
+    struct backup_order order = order_of(v, BACKUP_TASK_CAPTURE);
+    struct data_lock lock = lock_of(v, DATA_LOCK_CAPTURE);
+    struct ulid *ids = arena_array(v->mem, BACKUP_ORDER_INSTANCES_MAX_ITEMS, sizeof(*ids));
+    struct local *i;
+
+    if (v->c->data_lock.mode != DATA_LOCK_NONE)
+        return;
+    TREE_FOREACH_FROM(i, local_tree, locals_first(v->locals))
+    {
+        if (i->phase == PHASE_IDLE || !mounting_is_locked(v->c, &lock, i))
+            continue;
+        if (i->phase != PHASE_UP || order.instances_n == BACKUP_ORDER_INSTANCES_MAX_ITEMS)
+            return;
+        ids[order.instances_n++] = i->id;
+    }
+    for (uint32_t k = 0; k < order.instances_n; k++)
+        checking_pause(local_find(v->locals, &ids[k]), /* paused= */ true, v->t->now_us);
+    order.instances = ids;
+    order.pause_ms = v->spec->backup->pause_ms;
+    v->c->data_lock = lock;
+    send_order(v, STEP_CAPTURE, &order, /* wrong= */ NULL);
+}
+
+static void upload(struct visit *v)
+{
+    struct backup_source source = backup_source_of(v->spec->backup, v->service->row.name, v->mem);
+    struct backup_order order = order_of(v, BACKUP_TASK_UPLOAD);
+    const char *wrong = backup_order_open(&order, v->c, v->t, &source, v->mem);
+
+    if (!wrong && (v->scope->slot.len == SLOT_NODE_LEN || slot_number(&v->scope->slot) == 0))
+        wrong = backup_order_add_secrets(&order, v->c, v->t, v->spec, v->mem);
+    order.at_ms = v->run->captured_ms = v->now_ms;
+    order.keep = v->spec->backup->keep;
+    order.prune = v->run->prunes =
+        v->status.pruned_ms && v->now_ms - BACKUP_PRUNE_MS >= v->status.pruned_ms;
+    send_order(v, STEP_UPLOAD, &order, wrong);
+}
+
+static void saved(struct visit *v)
+{
+    struct backup_result result = result_of(v);
+    struct backup_status_row *status = &v->status;
+    struct data_lock *covered = arena_alloc(v->mem, sizeof(*covered));
+
+    *covered = lock_of(v, DATA_LOCK_NONE);
+    if (status->failures)
+        report(v, "backup-recovered", "a backup has succeeded again");
+    if (!status->pruned_ms || (v->run->prunes && !result.text.len))
+        status->pruned_ms = v->now_ms;
+    status->saved_ms = v->run->captured_ms;
+    status->snapshot = result.snapshot;
+    status->repository =
+        hash64(backup_source_of(v->spec->backup, v->service->row.name, v->mem).repository);
+    status->paused_ms = v->run->paused_ms;
+    status->volumes = covered->volumes;
+    status->volumes_n = covered->volumes_n;
+    status->failures = 0;
+    status->message = result.text;
+    status->restored = false;
+    finish(v, BACKUP_OUTCOME_SUCCEEDED,
+           arena_printf(v->mem, "saved as snapshot " BYTES_FMT "%s" BYTES_FMT,
+                        BYTES_ARG(result.snapshot), result.text.len ? "; " : "",
+                        BYTES_ARG(result.text)));
+}
+
+static bool is_due(const struct visit *v)
+{
+    const struct backup_spec *backup = v->spec->backup;
+    unsigned running = 0;
+
+    if (!backup || v->scope->moving || v->c->leaving || v->c->halting ||
+        (!v->is_first && !v->has_repository) ||
+        v->now_ms < backup_next_ms(v->service, backup, &v->status, v->now_ms))
+        return false;
+    /* A host that has just returned may not have heard yet that its data were replaced. */
+    if (v->status.saved_ms && v->t->now_us < v->c->started_us + AFTER_START)
+        return false;
+    /* A database that is still initialising has nothing to lose. */
+    if ((backup->before.argv_n || !v->status.saved_ms) && should_run(v) && !healthy_instance(v))
+        return false;
+    for (const struct backup_run *run = v->all->first; run; run = run->next)
+        running += run->step != STEP_IDLE && v->t->now_us - run->began_us < BACKUP_RUN_SLOW;
+    return running < BACKUP_RUNS_AT_ONCE;
+}
+
+/* ---- a restore ---- */
+
+static void fetch(struct visit *v, const struct backup_request_row *request)
+{
+    struct backup_order order = order_of(v, BACKUP_TASK_FETCH);
+    const char *wrong = backup_order_open(&order, v->c, v->t, &request->source, v->mem);
+
+    order.snapshot = request->snapshot;
+    order.at_ms = request->at_ms;
+    begin(v, STEP_FETCH, BACKUP_ACTIVITY_FETCHING);
+    v->run->client = request->node;
+    v->run->heard_us = v->t->now_us;
+    send_order(v, STEP_FETCH, &order, wrong);
+}
+
+/* The operator has seen the restore fail, and the service may have been in use again since. */
+static void watch_client(struct visit *v)
+{
+    struct backup_run *run = v->run;
+
+    if (v->t->now_us - run->heard_us > BACKUP_SILENCE) {
+        backup_order_cancel(v->t, bytes_str(run->workspace));
+        run->number = 0;
+        fail(v, "it was cancelled because a host was unreachable; the data are unchanged");
+    } else if (node_lives(&v->c->catalog, &run->client)) {
+        run->heard_us = v->t->now_us;
+    }
+}
+
+/* The result is written now, so that a restarted daemon can report it. */
+static void fetched(struct visit *v)
+{
+    struct backup_result result = result_of(v);
+    struct buf text = {0};
+
+    buf_printf(&text, "restored snapshot " BYTES_FMT " of ", BYTES_ARG(result.snapshot));
+    civil_print(&text, result.time_ms);
+    v->status.result = text_of(v, buf_cstr(&text));
+    buf_deinit(&text);
+    v->run->step = STEP_FETCHED;
+    if (!write_status(v, BACKUP_ACTIVITY_REPLACING))
+        fail(v, "this host cannot write to the registry; the data are unchanged");
+}
+
+static void replace(struct visit *v)
+{
+    struct backup_order order = order_of(v, BACKUP_TASK_REPLACE);
+    struct local *i;
+
+    if (v->c->data_lock.mode == DATA_LOCK_NONE) {
+        v->c->data_lock = lock_of(v, DATA_LOCK_REPLACE);
+        v->c->dirty = true;
+    }
+    if (!has_lock(v->c, v->run))
+        return;
+    TREE_FOREACH_FROM(i, local_tree, locals_first(v->locals))
+    {
+        if (i->phase != PHASE_IDLE && mounting_is_locked(v->c, &v->c->data_lock, i))
+            return;
+    }
+    order.discard = restore_drill_origin(v->spec).len > 0;
+    send_order(v, STEP_REPLACE, &order, /* wrong= */ NULL);
+}
+
+static void replaced(struct visit *v)
+{
+    const char *what = arena_str(v->mem, v->status.result);
+
+    report(v, "restored", what);
+    v->status.restored = true;
+    v->status.failed_version = (struct ulid){0}; /* a backup that was refused is due again */
+    if (v->status.failures)
+        v->status.message = bytes_str("the data were restored; a new backup follows");
+    finish(v, BACKUP_OUTCOME_SUCCEEDED,
+           arena_printf(v->mem, "%s; the former data are in " BYTES_FMT " on " BYTES_FMT, what,
+                        BYTES_ARG(result_of(v).text),
+                        BYTES_ARG(node_name(&v->c->catalog, &v->c->self))));
+}
+
+/* ---- one slot ---- */
+
+static void resume(struct visit *v)
+{
+    if (v->status.activity == BACKUP_ACTIVITY_REPLACING) {
+        v->run->step = STEP_FETCHED;
+        v->run->subject = 0;
+    } else {
+        finish(v, BACKUP_OUTCOME_FAILED, "kithd was restarted meanwhile; the data are unchanged");
+    }
+}
+
+static void take_request(struct visit *v, const struct backup_request_row *request)
+{
+    v->status.request = request->id;
+    v->status.outcome = BACKUP_OUTCOME_PENDING;
+    v->status.result = (struct bytes){0};
+    if (request->restore)
+        fetch(v, request);
+    else
+        prepare(v, request->force);
+}
+
+/* The task of this step has ended, or it has none. */
+static void advance(struct visit *v)
+{
+    struct backup_run *run = v->run;
+    bool captured = run->step == STEP_UPLOAD || run->step == STEP_REPLACE;
+
+    if (run->why.len) {
+        fail(v, buf_cstr(&run->why));
+    } else if (run->step != STEP_REPLACE && run->subject &&
+               (run->subject != subject_of(v) || (v->scope->moving && !captured))) {
+        fail(v, "the service's storage has changed or moved meanwhile");
+    } else if (run->step == STEP_CAPTURE) {
+        run->paused_ms = result_of(v).paused_ms;
+        unlock(v->locals, v->c, v->t, run);
+        upload(v);
+    } else if (run->step == STEP_UPLOAD) {
+        saved(v);
+    } else if (run->step == STEP_REPLACE) {
+        replaced(v);
+    } else if (run->step == STEP_FETCH) {
+        fetched(v);
+    } else if (run->step != STEP_FETCHED) {
+        run->step = STEP_PREPARED;
+        if (v->spec->backup->pause_ms)
+            capture(v);
+        else
+            upload(v);
+    }
+    if (run->step == STEP_FETCHED)
+        replace(v);
+}
+
+static struct backup_run *run_of(struct visit *v)
+{
+    struct backup_run *run = v->all->first;
+
+    while (run && !(ulid_equal(&run->service, &v->service->id) &&
+                    slot_compare(&run->slot, &v->scope->slot) == 0))
+        run = run->next;
+    if (!run) {
+        run = mem_alloc(sizeof(*run));
+        *run = (struct backup_run){
+            .next = v->all->first, .service = v->service->id, .slot = v->scope->slot};
+        const char *name = arena_printf(v->mem, "%s." BYTES_FMT, ulid_text(&run->service).s,
+                                        BYTES_ARG(v->scope->slot_name));
+
+        memcpy(run->workspace, name, strlen(name));
+        v->all->first = run;
+    }
+    run->wanted = true;
+    return run;
+}
+
+/* Until then a link may lead to the data from before a failover. */
+static bool is_open(const struct visit *v)
+{
+    for (uint32_t k = 0; k < v->scope->parts_n; k++) {
+        const struct volume *volume = volumes_get(&v->c->catalog.volumes, &v->scope->parts[k].id);
+
+        if (volume && !fencing_is_open(v->c, volume))
+            return false;
+    }
+    return true;
+}
+
+static void visit_slot(struct visit *v)
+{
+    struct backup_request_row request;
+
+    v->status = backup_status_of(v->t->state, &v->service->id, &v->scope->slot, v->mem);
+    bool busy = v->status.activity != BACKUP_ACTIVITY_IDLE;
+    bool asked =
+        backup_request_of(&request, v->t, &v->service->id, &v->scope->slot, &v->status, v->mem) &&
+        (request.restore || v->spec->backup);
+
+    if (!v->spec->backup && !busy && !asked)
+        return;
+    v->run = run_of(v);
+    if (v->run->step == STEP_IDLE && busy && ulid_equal(&v->status.node, &v->c->self))
+        resume(v);
+    else if (v->run->step == STEP_IDLE && busy)
+        finish(v, BACKUP_OUTCOME_FAILED, "the service has moved to another host meanwhile");
+    if (v->run->step == STEP_FETCH)
+        watch_client(v);
+    if (v->run->step != STEP_IDLE && !v->run->number)
+        advance(v);
+    if (!is_open(v))
+        return;
+    if (asked && v->run->step < STEP_FETCH)
+        take_request(v, &request);
+    else if (v->run->step == STEP_IDLE && is_due(v))
+        prepare(v, /* force= */ false);
+}
+
+/* ---- all slots ---- */
+
+static bool has_repository(const struct visit *v, const struct backup_scope *scopes, uint32_t n)
+{
+    for (uint32_t k = 0; v->spec->backup && k < n; k++) {
+        struct backup_status_row status =
+            backup_status_of(v->t->state, &v->service->id, &scopes[k].slot, v->mem);
+
+        if (!backup_is_elsewhere(v->service, v->spec->backup, &status))
+            return true;
+    }
+    return false;
+}
+
+static void visit_service(struct visit v, const struct service *s)
+{
+    const struct backup_scope *scopes;
+    struct arena mem = {0};
+
+    if (!s || !service_kept(&v.c->catalog, s))
+        return;
+    v.service = s;
+    v.mem = &mem;
+    v.spec = service_spec(&v.c->catalog, s);
+    for (uint32_t k = 0, n = backup_scopes(&scopes, &v.c->catalog, s, &mem); k < n; k++) {
+        if (!ulid_equal(&scopes[k].node, &v.c->self))
+            continue;
+        v.scope = &scopes[k];
+        v.is_first = k == 0;
+        v.has_repository = has_repository(&v, scopes, n);
+        visit_slot(&v);
+    }
+    arena_deinit(&mem);
+}
+
+/* A service without backups can be the target of a restore. */
+static void visit_others(const struct visit *v)
+{
+    struct buf ids = {0};
+    struct ulid id;
+
+    for (struct row row = {0}; state_walk(v->t->state, TABLE_ID_BACKUP, &row);)
+        buf_append(&ids, row.key.data + 1, sizeof(id.b));
+    for (size_t at = 0; at < ids.len; at += sizeof(id.b)) {
+        if (at && memcmp(ids.data + at, id.b, sizeof(id.b)) == 0)
+            continue;
+        memcpy(id.b, ids.data + at, sizeof(id.b));
+        const struct service *s = catalog_get(&v->c->catalog, &id);
+
+        if (s && !s->backed_up)
+            visit_service(*v, s);
+    }
+    buf_deinit(&ids);
+}
+
+static void drop_unwanted(struct backup_runs *all, struct locals *locals, struct context *c,
+                          struct turn *t)
+{
+    for (struct backup_run **at = &all->first; *at;) {
+        struct backup_run *run = *at;
+
+        if (run->wanted || (run->step == STEP_REPLACE && run->number)) {
+            run->wanted = false;
+            at = &run->next;
+            continue;
+        }
+        if (run->number)
+            backup_order_cancel(t, bytes_str(run->workspace));
+        unlock(locals, c, t, run);
+        free_run(at);
+        all->unswept = true;
+    }
+}
+
+static void sweep(struct backup_runs *all, struct context *c, struct turn *t)
+{
+    struct backup_order order = {.task = BACKUP_TASK_SWEEP,
+                                 .workspace = bytes_str(SWEEP_WORKSPACE)};
+    struct arena mem = {0};
+    uint32_t n = 0;
+
+    for (const struct backup_run *run = all->first; run; run = run->next)
+        n++;
+    struct bytes *names = arena_array(&mem, n, sizeof(*names));
+
+    for (const struct backup_run *run = all->first; run; run = run->next)
+        names[order.wanted_n++] = bytes_str(run->workspace);
+    order.wanted = names;
+    if (n <= BACKUP_ORDER_WANTED_MAX_ITEMS)
+        backup_order_send(t, &order, ++c->transfers);
+    all->unswept = false;
+    arena_deinit(&mem);
+}
+
+static bool has_rows(const struct turn *t)
+{
+    return state_walk(t->state, TABLE_ID_BACKUP, &(struct row){0});
+}
+
+void backup_runs_look(struct backup_runs *all, struct locals *locals, struct context *c,
+                      struct turn *t)
+{
+    struct visit v = {.all = all, .locals = locals, .c = c, .t = t, .now_ms = t->wall_us / KITH_MS};
+    const struct service *s;
+
+    all->due = false;
+    if (!c->catalog.backed_up && !all->first && !has_rows(t))
+        return;
+    SERVICES_FOREACH(s, &c->catalog)
+    {
+        if (s->backed_up)
+            visit_service(v, s);
+    }
+    visit_others(&v);
+    drop_unwanted(all, locals, c, t);
+    if (all->unswept)
+        sweep(all, c, t);
+}
+
+void backup_runs_start(struct backup_runs *all, struct locals *locals, struct context *c,
+                       struct turn *t)
+{
+    all->unswept = has_rows(t);
+    backup_runs_look(all, locals, c, t);
+}
+
+void backup_runs_settle(struct backup_runs *all, struct locals *locals, struct context *c,
+                        struct turn *t)
+{
+    if (all->due || c->data_lock.mode == DATA_LOCK_REPLACE)
+        backup_runs_look(all, locals, c, t);
+}
+
+bool backup_runs_answered(struct backup_runs *all, const struct event_data_moved *e)
+{
+    struct backup_run *run = all->first;
+
+    while (run && (!run->number || run->number != e->number))
+        run = run->next;
+    if (!run)
+        return false;
+    run->number = 0;
+    buf_append(&run->why, e->why.data, e->why.len);
+    buf_reset(&run->result);
+    buf_append(&run->result, e->result.data, e->result.len);
+    all->due = true;
+    return true;
+}

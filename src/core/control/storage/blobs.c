@@ -1,0 +1,400 @@
+#include "core/control/storage/blobs.h"
+
+#include "core/control/catalog/service_status.h"
+#include "core/control/common/reply.h"
+#include "core/control/placement/rank.h"
+#include "core/control/storage/stored_rows.h"
+#include "lib/base/mem.h"
+#include "lib/base/volume_names.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define UPLOADS_MAX 256u /* parts that wait for the disk */
+
+struct blob_transfer {
+    struct blob_transfer *next;
+    uint8_t digest[BLOB_DIGEST_LEN];
+    uint64_t number; /* 0: a fetch that has failed, or found no host */
+    kith_time retry_us;
+    struct stored_row row;
+    bool upload, last; /* a part of an upload, and its last one */
+    struct waiter client;
+};
+
+static struct bytes digest_of(const struct blob_transfer *x)
+{
+    return bytes_of(x->digest, sizeof(x->digest));
+}
+
+static struct blob_transfer *add(struct blobs *b, struct bytes digest)
+{
+    struct blob_transfer *x = mem_alloc(sizeof(*x));
+
+    memcpy(x->digest, digest.data, sizeof(x->digest));
+    x->next = b->transfers;
+    b->transfers = x;
+    return x;
+}
+
+static void drop(struct blob_transfer **at)
+{
+    struct blob_transfer *x = *at;
+
+    *at = x->next;
+    mem_free(x);
+}
+
+void blobs_deinit(struct blobs *b)
+{
+    while (b->transfers)
+        drop(&b->transfers);
+}
+
+static bool is_live_copy(const struct context *c, const struct turn *t, const struct ulid *node,
+                         struct bytes digest, struct stored_row *ret)
+{
+    return node_lives(&c->catalog, node) && stored_rows_read(t, node, digest, ret);
+}
+
+#define MEMBERS_FOREACH(m, c)                                                                      \
+    for (const struct member *m = members_first((c)->catalog.members); m;                          \
+         m = members_next((c)->catalog.members, m))
+
+/* ---- from another host ---- */
+
+static void fetch(struct blobs *b, struct context *c, struct turn *t, struct bytes digest,
+                  bool transient)
+{
+    struct stored_row row;
+    struct ulid from = {0};
+    uint32_t holders = 0;
+
+    for (const struct blob_transfer *x = b->transfers; x; x = x->next) {
+        if (bytes_equal(digest_of(x), digest))
+            return;
+    }
+    struct blob_transfer *x = add(b, digest);
+
+    x->row.transient = transient;
+    x->retry_us = t->now_us + BLOBS_RETRY;
+    MEMBERS_FOREACH (m, c) {
+        if (is_live_copy(c, t, &m->id, digest, &row) && rng_below(t->rng, ++holders) == 0) {
+            from = m->id;
+            x->row.bytes = row.bytes;
+        }
+    }
+    if (holders)
+        x->number = stored_rows_transfer(c, t, BLOBS_SERVICE,
+                                         (struct effect_move_data){.pass = DATA_PASS_LAST,
+                                                                   .slot = digest,
+                                                                   .from = from,
+                                                                   .data = blob_lineage(digest)});
+}
+
+bool blobs_want(struct blobs *b, struct context *c, struct turn *t, struct bytes digest,
+                bool transient)
+{
+    struct stored_row row;
+
+    if (stored_rows_read(t, &c->self, digest, &row))
+        return true;
+    if (blob_digest_ok(digest))
+        fetch(b, c, t, digest, transient);
+    return false;
+}
+
+bool blobs_want_all(struct blobs *b, struct context *c, struct turn *t,
+                    const struct service_spec *spec)
+{
+    bool all = true;
+
+    for (uint32_t k = 0; spec && k < spec->container.mounts_n; k++) {
+        if (spec->container.mounts[k].kind == MOUNT_KIND_CONTENT)
+            all &= blobs_want(b, c, t, spec->container.mounts[k].content, /* transient= */ false);
+    }
+    return all;
+}
+
+/* ---- from a client ---- */
+
+struct blob_copies blobs_copies(const struct context *c, const struct turn *t, struct bytes digest)
+{
+    struct blob_copies ret = {0};
+    struct stored_row row;
+    uint32_t live = 0;
+
+    MEMBERS_FOREACH (m, c) {
+        live += node_lives(&c->catalog, &m->id);
+        if (!is_live_copy(c, t, &m->id, digest, &row) || row.unused_ms)
+            continue;
+        ret.copies++;
+        ret.durable |= !row.transient;
+    }
+    ret.wanted = live < BLOBS_COPIES ? live : BLOBS_COPIES;
+    return ret;
+}
+
+void blobs_get(const struct context *c, struct turn *t, const struct incoming *in)
+{
+    struct get_blob request;
+    struct arena mem = {0};
+    struct buf out = {0};
+    struct wire_error err;
+
+    if (get_blob_decode(&request, in->payload, &mem, &err) != 0) {
+        reply_bad(t, in, &err);
+    } else {
+        struct blob_copies answer = blobs_copies(c, t, request.digest);
+
+        blob_copies_encode(&out, &answer);
+        reply_send(t, in, WIRE_BLOB_COPIES, &out);
+    }
+    buf_deinit(&out);
+    arena_deinit(&mem);
+}
+
+static uint32_t count_transfers(const struct blobs *b)
+{
+    uint32_t ret = 0;
+
+    for (const struct blob_transfer *x = b->transfers; x; x = x->next)
+        ret += x->upload;
+    return ret;
+}
+
+static void write_part(struct blobs *b, struct context *c, struct turn *t,
+                       const struct incoming *in, const struct put_blob *part)
+{
+    struct blob_transfer *x = add(b, part->digest);
+
+    x->number = ++c->transfers;
+    x->row = (struct stored_row){.bytes = part->size, .transient = part->transient};
+    x->upload = true;
+    x->last = part->offset + part->data.len == part->size;
+    x->client = waiter_of(in);
+    effects_add(t->out, &(struct effect){.kind = EFFECT_BLOB,
+                                         .blob = {.number = x->number,
+                                                  .upload = in->route,
+                                                  .digest = part->digest,
+                                                  .size = part->size,
+                                                  .offset = part->offset,
+                                                  .data = part->data}});
+}
+
+void blobs_put(struct blobs *b, struct context *c, struct turn *t, const struct incoming *in)
+{
+    struct put_blob part;
+    struct arena mem = {0};
+    struct wire_error err;
+
+    if (put_blob_decode(&part, in->payload, &mem, &err) != 0)
+        reply_bad(t, in, &err);
+    else if (!blob_digest_ok(part.digest) || !part.data.len || part.offset > part.size ||
+             part.data.len > part.size - part.offset)
+        turn_fail(t, in, FAIL_CODE_BAD_REQUEST,
+                  "a part of a blob needs a SHA-256 and data within the stated size");
+    else if (part.size > BLOBS_SIZE_MAX)
+        turn_fail(t, in, FAIL_CODE_REJECTED, "an upload has at most %llu GiB",
+                  (unsigned long long)(BLOBS_SIZE_MAX >> 30));
+    else if (members_feature(c->catalog.members) < FEATURE_STORAGE)
+        turn_fail(t, in, FAIL_CODE_REJECTED,
+                  "some hosts run a version without volumes and shipped files: upgrade them first");
+    else if (count_transfers(b) >= UPLOADS_MAX)
+        turn_fail(t, in, FAIL_CODE_BUSY, "too many uploads wait for the disk");
+    else
+        write_part(b, c, t, in, &part);
+    arena_deinit(&mem);
+}
+
+static void record(struct context *c, struct turn *t, struct blob_transfer *x)
+{
+    struct stored_row had;
+
+    if (stored_rows_read(t, &c->self, digest_of(x), &had) && !had.transient)
+        x->row.transient = false;
+    stored_rows_write(c, t, digest_of(x), &x->row);
+}
+
+bool blobs_answered(struct blobs *b, struct context *c, struct turn *t,
+                    const struct event_data_moved *e)
+{
+    struct blob_transfer **at = &b->transfers;
+
+    while (*at && (*at)->number != e->number)
+        at = &(*at)->next;
+    struct blob_transfer *x = *at;
+
+    if (!x)
+        return false;
+    if (e->why.len && !x->upload) {
+        effect_log(t->out, LOG_WARN_, "cannot fetch the blob " BYTES_FMT ": " BYTES_FMT,
+                   BYTES_ARG(digest_of(x)), BYTES_ARG(e->why));
+        x->number = 0;
+        x->retry_us = t->now_us + BLOBS_RETRY;
+        return true;
+    }
+    if (!e->why.len && (x->last || !x->upload))
+        record(c, t, x);
+    if (e->why.len)
+        waiter_fail(&x->client, t, FAIL_CODE_REJECTED, e->why);
+    else if (x->upload)
+        waiter_done(&x->client, t, (struct bytes){0});
+    drop(at);
+    return true;
+}
+
+/* ---- how many copies there are ---- */
+
+static struct bytes blob_of(const struct row *row)
+{
+    size_t node_len = sizeof(struct ulid);
+
+    return row->key.len == node_len + BLOB_DIGEST_LEN
+               ? bytes_of(row->key.data + node_len, BLOB_DIGEST_LEN)
+               : (struct bytes){0};
+}
+
+/* Of the live hosts without a copy, the first by rendezvous hashing makes the next one. */
+static bool is_next_holder(const struct context *c, const struct turn *t, struct bytes digest)
+{
+    struct ulid seed = blob_lineage(digest);
+    uint64_t own = rank_score(&seed, &c->self, /* weight= */ 1);
+    struct stored_row row;
+
+    MEMBERS_FOREACH (m, c) {
+        if (node_lives(&c->catalog, &m->id) && !stored_rows_read(t, &m->id, digest, &row) &&
+            rank_score(&seed, &m->id, /* weight= */ 1) > own)
+            return false;
+    }
+    return true;
+}
+
+static void replicate(struct blobs *b, struct context *c, struct turn *t)
+{
+    struct row row = {0};
+    struct stored_row own;
+
+    while (state_walk(t->state, TABLE_ID_STORED, &row)) {
+        struct bytes digest = blob_of(&row);
+
+        if (!digest.len || !blob_digest_ok(digest) || stored_rows_read(t, &c->self, digest, &own))
+            continue;
+        struct blob_copies is = blobs_copies(c, t, digest);
+
+        if (is.durable && is.copies < is.wanted && is_next_holder(c, t, digest))
+            fetch(b, c, t, digest, /* transient= */ false);
+    }
+}
+
+/* ---- what nothing refers to ---- */
+
+static int compare_digests(const void *a, const void *b)
+{
+    return memcmp(a, b, BLOB_DIGEST_LEN);
+}
+
+static void add_reference(struct buf *all, struct bytes digest)
+{
+    if (digest.len == BLOB_DIGEST_LEN)
+        buf_append(all, digest.data, digest.len);
+}
+
+/* Earlier versions count, since a rollback needs their files. Sorted. */
+static void list_references(struct buf *all, const struct context *c, const struct turn *t)
+{
+    const struct volumes *volumes = &c->catalog.volumes;
+    struct row row = {0};
+
+    for (uint32_t k = 0; k < volumes->count; k++) {
+        if (volumes->items[k].state == VOLUME_STATE_CREATING)
+            add_reference(all, volumes->items[k].seed);
+        add_reference(all, volumes->items[k].incoming);
+    }
+    while (state_walk(t->state, TABLE_ID_SPEC, &row)) {
+        struct spec_row version;
+        struct arena mem = {0};
+        struct wire_error err;
+        bool readable = spec_row_decode(&version, row.value, &mem, &err) == 0;
+
+        for (uint32_t k = 0; readable && k < version.spec.container.mounts_n; k++) {
+            const struct mount_spec *m = &version.spec.container.mounts[k];
+
+            add_reference(all, m->content);
+            if (!volumes_find(volumes, m->volume))
+                add_reference(all, m->seed);
+        }
+        arena_deinit(&mem);
+    }
+    if (all->len)
+        qsort(all->data, all->len / BLOB_DIGEST_LEN, BLOB_DIGEST_LEN, compare_digests);
+}
+
+static void sweep_one(struct context *c, struct turn *t, struct bytes digest,
+                      const struct buf *references)
+{
+    int64_t now_ms = t->wall_us / KITH_MS;
+    struct stored_row row;
+
+    if (!stored_rows_read(t, &c->self, digest, &row))
+        return;
+    if (references->len && bsearch(digest.data, references->data, references->len / BLOB_DIGEST_LEN,
+                                   BLOB_DIGEST_LEN, compare_digests))
+        row.unused_ms = 0;
+    else if (!row.unused_ms)
+        row.unused_ms = now_ms;
+    bool expired = row.unused_ms && (now_ms - row.unused_ms) * KITH_MS >=
+                                        (row.transient ? BLOBS_KEEP_TRANSIENT : BLOBS_KEEP);
+
+    stored_rows_write(c, t, digest, expired ? NULL : &row);
+    if (expired)
+        (void)stored_rows_transfer(c, t, BLOBS_SERVICE,
+                                   (struct effect_move_data){.pass = DATA_PASS_REMOVE,
+                                                             .slot = digest,
+                                                             .data = blob_lineage(digest)});
+}
+
+static void sweep(struct context *c, struct turn *t)
+{
+    struct bytes self = ulid_bytes(&c->self);
+    struct buf own = {0}, references = {0};
+
+    for (const struct row *row = state_first(t->state, TABLE_ID_STORED, self); row;
+         row = state_next(t->state, row, self))
+        add_reference(&own, blob_of(row));
+    if (own.len)
+        list_references(&references, c, t);
+    for (size_t at = 0; at < own.len; at += BLOB_DIGEST_LEN)
+        sweep_one(c, t, bytes_of(own.data + at, BLOB_DIGEST_LEN), &references);
+    buf_deinit(&own);
+    buf_deinit(&references);
+}
+
+kith_time blobs_settle(struct blobs *b, struct context *c, struct turn *t)
+{
+    kith_time at_us = KITH_NEVER;
+
+    for (struct blob_transfer **at = &b->transfers; *at;) {
+        if ((*at)->number || t->now_us < (*at)->retry_us) {
+            at = &(*at)->next;
+            continue;
+        }
+        drop(at);
+        b->counted = false;
+        c->dirty = true; /* an instance that still needs it asks again */
+    }
+    if (!b->counted)
+        replicate(b, c, t);
+    b->counted = true;
+    if (b->sweep_us && t->now_us >= b->sweep_us) {
+        sweep(c, t);
+        b->sweep_us = 0;
+    }
+    if (!b->sweep_us && state_first(t->state, TABLE_ID_STORED, ulid_bytes(&c->self)))
+        b->sweep_us = t->now_us + BLOBS_SWEEP;
+    for (const struct blob_transfer *x = b->transfers; x; x = x->next) {
+        if (!x->number)
+            at_us = kith_time_min(at_us, x->retry_us);
+    }
+    return b->sweep_us ? kith_time_min(at_us, b->sweep_us) : at_us;
+}

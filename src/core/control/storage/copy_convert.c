@@ -1,0 +1,339 @@
+#include "core/control/storage/copy_convert.h"
+
+#include "core/control/host/fencing.h"
+#include "core/control/host/mounting.h"
+#include "core/control/host/preflight.h"
+#include "core/control/storage/copy_work.h"
+#include "core/control/storage/stored_rows.h"
+
+#define LIVE_PASSES  2 /* the second copies what has changed during the first */
+#define SWITCH_TRIES 2 /* one that was killed may have had its effect, which the next one finds */
+
+static bool converts_with(const struct volume *v, const struct volume *first)
+{
+    return volume_is_converting(v) && ulid_equal(&v->move, &first->move);
+}
+
+#define CONVERSION_FOREACH(v, w, first)                                                            \
+    VOLUMES_FOREACH (v, w)                                                                         \
+        if (converts_with(v, first))
+
+static bool is_abandoned(const struct volume_work *w, const struct volume *v)
+{
+    struct stored_row row;
+
+    return stored_rows_read(w->turn, &w->context->self, ulid_bytes(&v->id), &row) &&
+           ulid_equal(&row.abandoned, &v->move);
+}
+
+/* ---- its beginning ---- */
+
+struct plan {
+    const struct volume **volumes;
+    uint32_t volumes_n;
+    struct copies_spec policy;
+    const struct volume *pooled; /* the one whose set the others join; NULL: none */
+    uint32_t changes;            /* volumes that are not where they should be */
+    kith_time pause_us;
+};
+
+/* False: the group cannot be converted now. */
+static bool make_plan(struct plan *p, struct volume_work *w, const struct volume_group *group)
+{
+    *p = (struct plan){
+        .volumes = arena_array(&w->draft.mem, group->names_n, sizeof(const struct volume *)),
+        .policy = copy_policy_of(&w->context->catalog, group)};
+    for (uint32_t k = 0; k < group->names_n; k++) {
+        const struct volume *v = volumes_find(w->draft.base, group->names[k]);
+
+        if (!v || !ulid_equal(&v->home, &w->context->self))
+            continue;
+        if (v->state != VOLUME_STATE_READY || v->incoming.len)
+            return false;
+        if (copy_policy_needs_pool(&p->policy) && volume_is_pooled(v) &&
+            (!p->pooled || v < p->pooled))
+            p->pooled = v;
+        p->volumes[p->volumes_n++] = v;
+    }
+    return true;
+}
+
+static bool is_misplaced(const struct plan *p, const struct volume *v)
+{
+    if (!copy_policy_needs_pool(&p->policy))
+        return volume_is_pooled(v);
+    return !p->pooled || !copy_set_has(p->pooled, v);
+}
+
+static const char *find_limit(struct volume_work *w, const struct plan *p)
+{
+    if (copy_policy_needs_pool(&p->policy) && p->volumes_n > COPY_SNAPSHOT_VOLUMES_MAX_ITEMS)
+        return arena_printf(&w->draft.mem, "at most %u volumes can be copied together",
+                            COPY_SNAPSHOT_VOLUMES_MAX_ITEMS);
+    if (copy_policy_needs_pool(&p->policy) &&
+        (w->draft.base->pooled + p->changes > COPIES_VOLUMES_MAX ||
+         !volume_draft_has_room(&w->draft)))
+        return arena_printf(&w->draft.mem,
+                            "the cluster has as many volumes with copies as it can hold (%u)",
+                            w->draft.base->pooled);
+    return NULL;
+}
+
+static void fail(struct volume_work *w, const struct volume *v, bool leaves, const char *why)
+{
+    struct volume *next = volume_draft_edit(&w->draft, v);
+
+    next->state = VOLUME_STATE_READY;
+    next->next_set = next->next_generation = (struct ulid){0};
+    next->conversion_failed = true;
+    volume_work_note(w, v, leaves ? "cannot leave the pool: %s" : "no standby copies: %s", why);
+}
+
+static void begin(struct volume_work *w, const struct plan *p)
+{
+    struct ulid id = turn_ulid(w->turn);
+    struct volume_pool to = p->pooled ? p->pooled->pool : (struct volume_pool){0};
+    const char *limit = find_limit(w, p);
+
+    if (copy_policy_needs_pool(&p->policy) && !p->pooled)
+        to.set = to.generation = id;
+    for (uint32_t k = 0; k < p->volumes_n; k++) {
+        const struct volume *v = p->volumes[k];
+
+        if (is_misplaced(p, v) && limit &&
+            !(v->conversion_failed && bytes_starts(v->note, bytes_str("no standby copies"))))
+            fail(w, v, /* leaves= */ false, limit);
+        if (!is_misplaced(p, v) || limit)
+            continue;
+        struct volume *next = volume_draft_edit(&w->draft, v);
+
+        next->state = VOLUME_STATE_CONVERTING;
+        next->move = id;
+        next->next_set = to.set;
+        next->next_generation = to.generation;
+    }
+    volume_draft_close(&w->draft);
+}
+
+static kith_time pause_before(const struct volume_work *w, const struct plan *p,
+                              const struct volume *v)
+{
+    if (v->conversion_failed)
+        return is_abandoned(w, v) ? CONVERT_RETRY_SWITCH : CONVERT_RETRY;
+    return copy_policy_needs_pool(&p->policy) ? 0 : CONVERT_LEAVE;
+}
+
+static void consider(struct volume_work *w, struct bytes name)
+{
+    struct volume_group group = volumes_group(&w->context->catalog, name, &w->draft.mem);
+    const struct volume *first = NULL;
+    struct plan p;
+
+    if (!group.services_n || !make_plan(&p, w, &group))
+        return;
+    for (uint32_t k = 0; k < p.volumes_n; k++) {
+        const struct volume *v = p.volumes[k];
+
+        if (is_misplaced(&p, v)) {
+            first = first && first < v ? first : v;
+            if (pause_before(w, &p, v) > p.pause_us)
+                p.pause_us = pause_before(w, &p, v);
+            p.changes++;
+        } else if (v->conversion_failed) { /* it is not asked for any more */
+            volume_draft_edit(&w->draft, v)->conversion_failed = false;
+            volume_draft_edit(&w->draft, v)->note = (struct bytes){0};
+        }
+    }
+    if (!first)
+        return;
+    kith_time since_us = tasks_get(w->tasks, w->turn, TASK_PAUSE, &first->id, &first->move)->at_us;
+
+    if (volume_work_is_due(w, since_us + p.pause_us) && !w->draft.items &&
+        w->context->data_lock.mode == DATA_LOCK_NONE)
+        begin(w, &p);
+}
+
+/* ---- its steps ---- */
+
+static void run(struct volume_work *w, struct task *task, enum pool_task what,
+                const struct volume *v)
+{
+    const struct task *live = tasks_get(w->tasks, w->turn, TASK_PREPARE, &v->id, &v->move);
+
+    /* The row makes this host clean up if the set never comes to exist. */
+    if (!ulid_is_zero(&v->next_set)) {
+        struct copy_row row = copy_work_row(w, &w->context->self, &v->next_set);
+
+        copy_work_write(w, &v->next_set, &row);
+    }
+    copy_work_run(w, task,
+                  &(struct pool_order){.task = what,
+                                       .set = v->next_set,
+                                       .generation = v->next_generation,
+                                       .volume = v->id,
+                                       .since_ms = copy_work_result(w, live).since_ms},
+                  /* from= */ NULL);
+}
+
+/* A run of a job is allowed to finish, and an instance to complete its start. */
+static bool is_busy(const struct volume_work *w, const struct volume *v)
+{
+    struct local *i;
+
+    TREE_FOREACH_FROM(i, local_tree, locals_first(w->locals))
+    {
+        if (i->phase != PHASE_IDLE && spec_mounts_volume(i->spec, v->name) &&
+            (i->run_ms || i->state == INSTANCE_STATE_STARTING))
+            return true;
+    }
+    return false;
+}
+
+static bool is_open(const struct volume_work *w, const struct volume *v)
+{
+    const struct volume *sibling = copy_set_first(w->draft.base, &v->next_set);
+
+    return fencing_is_open(w->context, v) && (!sibling || fencing_is_open(w->context, sibling));
+}
+
+static void copy_live(struct volume_work *w, const struct volume *first)
+{
+    const struct task *failed = NULL;
+    const struct volume *v;
+    bool all = w->context->data_lock.mode == DATA_LOCK_NONE;
+
+    CONVERSION_FOREACH(v, w, first)
+    {
+        struct task *task = tasks_get(w->tasks, w->turn, TASK_PREPARE, &v->id, &v->move);
+
+        if (is_open(w, v) &&
+            (task->state == TASK_NEW || (task->state == TASK_DONE && task->rounds < LIVE_PASSES)))
+            run(w, task, POOL_TASK_PREPARE, v);
+        if (task->state == TASK_FAILED)
+            failed = task;
+        all &= task->state == TASK_DONE && task->rounds >= LIVE_PASSES && !is_busy(w, v);
+    }
+    CONVERSION_FOREACH(v, w, first)
+    {
+        if (failed)
+            fail(w, v, ulid_is_zero(&v->next_set),
+                 arena_str(&w->draft.mem, buf_bytes(&failed->why)));
+        else if (all)
+            volume_draft_edit(&w->draft, v)->state = VOLUME_STATE_SWITCHING;
+    }
+}
+
+static void arrive(struct volume_work *w, const struct volume *v)
+{
+    const struct volume *sibling = copy_set_first(w->draft.base, &v->next_set);
+    struct volume *next = volume_draft_edit(&w->draft, v);
+
+    next->pool = sibling
+                     ? sibling->pool
+                     : (struct volume_pool){.set = v->next_set, .generation = v->next_generation};
+    next->state = VOLUME_STATE_READY;
+    next->next_set = next->next_generation = (struct ulid){0};
+    next->conversion_failed = false;
+    next->note = (struct bytes){0};
+}
+
+/* The failure may be decided without this host hearing of it before a crash, and the volume has to be in its old place
+ * then. So it is proposed only once a row on disk rules out another attempt. */
+static bool abandon(struct volume_work *w, const struct volume *v)
+{
+    struct task *flush = tasks_get(w->tasks, w->turn, TASK_FLUSH, &v->id, &v->move);
+    struct stored_row row;
+
+    if (!stored_rows_read(w->turn, &w->context->self, ulid_bytes(&v->id), &row))
+        row = (struct stored_row){0};
+    row.abandoned = v->move;
+    stored_rows_write(w->context, w->turn, ulid_bytes(&v->id), &row);
+    if (flush->state == TASK_NEW)
+        task_run(flush, preflight_ask(w->context, w->turn, /* spec= */ NULL));
+    return flush->state == TASK_DONE || flush->state == TASK_FAILED;
+}
+
+/* Returns whether it has ended. */
+static bool switch_volume(struct volume_work *w, const struct volume *v, bool unused)
+{
+    struct task *task = tasks_get(w->tasks, w->turn, TASK_SWITCH, &v->id, &v->move);
+
+    (void)tasks_get(w->tasks, w->turn, TASK_PREPARE, &v->id, &v->move); /* for its result */
+    if (task->failures >= SWITCH_TRIES || is_abandoned(w, v))
+        return abandon(w, v);
+    if (unused && is_open(w, v) && (task->state == TASK_NEW || task->state == TASK_FAILED))
+        run(w, task, POOL_TASK_SWITCH, v);
+    return task->state == TASK_DONE;
+}
+
+static void copy_last(struct volume_work *w, const struct volume *first)
+{
+    const struct volume *v;
+    bool unused = w->context->data_lock.mode == DATA_LOCK_NONE, ended = true;
+
+    CONVERSION_FOREACH(v, w, first)
+    unused &= !mounting_is_used(w->locals, v->name);
+    CONVERSION_FOREACH(v, w, first)
+    ended &= switch_volume(w, v, unused);
+    if (!ended || w->draft.items) /* a sibling's pool may be changing */
+        return;
+    CONVERSION_FOREACH(v, w, first)
+    {
+        struct task *task = tasks_get(w->tasks, w->turn, TASK_SWITCH, &v->id, &v->move);
+
+        if (task->state == TASK_DONE)
+            arrive(w, v);
+        else
+            fail(w, v, ulid_is_zero(&v->next_set),
+                 task->why.len ? buf_cstr(&task->why) : "the last pass has failed");
+    }
+    volume_draft_close(&w->draft);
+}
+
+/* An operator has promoted the set that it was to join. */
+static bool fail_if_left_behind(struct volume_work *w, const struct volume *v)
+{
+    const struct volume *sibling = copy_set_first(w->draft.base, &v->next_set);
+
+    if (!sibling || ulid_equal(&sibling->pool.generation, &v->next_generation))
+        return false;
+    fail(w, v, /* leaves= */ false, "the other volumes have failed over");
+    return true;
+}
+
+static bool is_first(const struct volume_work *w, const struct volume *v)
+{
+    const struct volume *earlier = w->draft.base->items;
+
+    while (!converts_with(earlier, v))
+        earlier++;
+    return earlier == v;
+}
+
+void copy_convert_settle(struct volume_work *w)
+{
+    const struct catalog *c = &w->context->catalog;
+    const struct service *s;
+    const struct volume *v;
+
+    VOLUMES_FOREACH (v, w) {
+        if (!ulid_equal(&v->home, &w->context->self) ||
+            (volume_is_converting(v) && fail_if_left_behind(w, v)))
+            continue;
+        if (v->state == VOLUME_STATE_CONVERTING && is_first(w, v))
+            copy_live(w, v);
+        else if (v->state == VOLUME_STATE_SWITCHING && is_first(w, v))
+            copy_last(w, v);
+        else if (!w->context->leaving && v->state == VOLUME_STATE_READY &&
+                 (v->conversion_failed || (volume_is_pooled(v) && copy_work_first(w, v) == v)))
+            consider(w, v->name);
+    }
+    if (!c->copied || w->context->leaving)
+        return;
+    SERVICES_FOREACH(s, c)
+    {
+        v = s->copied ? volumes_anchor(c, service_spec(c, s)) : NULL;
+        if (v && !volume_is_pooled(v) && ulid_equal(&v->home, &w->context->self))
+            consider(w, v->name);
+    }
+}

@@ -1,0 +1,166 @@
+#include "core/control/storage/copy_pause.h"
+
+#include "core/control/host/checking.h"
+#include "core/control/host/mounting.h"
+#include "core/wire/gen/backup.h"
+
+static void emit(struct volume_work *w, struct task *task, const struct effect_data_backup *e)
+{
+    effects_add(w->turn->out, &(struct effect){.kind = EFFECT_DATA_BACKUP,
+                                               .wait = state_unstored(w->turn->state),
+                                               .data_backup = *e});
+    task_run(task, e->number);
+}
+
+void copy_pause_run(struct volume_work *w, struct task *task, const struct effect_data_backup *e)
+{
+    emit(w, task, e);
+    task->pause = TASK_PAUSE_NONE;
+    task->paused_us = 0;
+    buf_reset(&task->order);
+    buf_append(&task->order, e->order.data, e->order.len);
+    buf_reset(&task->workspace);
+    buf_append(&task->workspace, e->workspace.data, e->workspace.len);
+}
+
+static struct backup_order order_of(const struct task *task, struct arena *mem)
+{
+    struct backup_order order;
+    struct wire_error err;
+
+    if (backup_order_decode(&order, buf_bytes(&task->order), mem, &err) != 0)
+        return (struct backup_order){0};
+    return order;
+}
+
+/* ---- answers ---- */
+
+/* What both kinds of result have in common. Zeroed after a failure. */
+static struct pool_result result_of(const struct task *task, const struct event_data_moved *e,
+                                    struct arena *mem)
+{
+    struct snapshot_result saved;
+    struct pool_result result;
+    struct wire_error err;
+
+    if (e->why.len)
+        return (struct pool_result){0};
+    if (order_of(task, mem).task == BACKUP_TASK_POOL)
+        return pool_result_decode(&result, e->result, mem, &err) == 0 ? result
+                                                                      : (struct pool_result){0};
+    return (struct pool_result){.needs_pause =
+                                    snapshot_result_decode(&saved, e->result, mem, &err) == 0 &&
+                                    saved.needs_pause};
+}
+
+bool copy_pause_answered(struct tasks *tasks, const struct turn *t,
+                         const struct event_data_moved *e)
+{
+    struct task *task = tasks_running(tasks, e->number);
+    struct arena mem = {0};
+
+    if (!task || !task->order.len)
+        return false;
+    struct pool_result result = result_of(task, e, &mem);
+    bool begins = result.needs_pause && task->pause == TASK_PAUSE_NONE;
+
+    /* A failed task does not report its pause, which may have been the longest of all. */
+    if (task->pause == TASK_PAUSE_RUNNING)
+        task->paused_us = e->why.len ? kith_time_min(t->now_us - task->pause_began_us,
+                                                     COPY_PAUSE_MAX_MS * KITH_MS)
+                                     : result.paused_ms * KITH_MS;
+    task->pause = begins ? TASK_PAUSE_WANTED : TASK_PAUSE_NONE;
+    arena_deinit(&mem);
+    return begins;
+}
+
+/* ---- the data lock ---- */
+
+static bool is_in(const struct task *task, enum task_pause pause)
+{
+    return task->wanted && task->state == TASK_RUNNING && task->pause == pause;
+}
+
+static bool is_pausing(const struct volume_work *w)
+{
+    const struct task *task = w->tasks->first;
+
+    while (task && !is_in(task, TASK_PAUSE_RUNNING))
+        task = task->next;
+    return task != NULL;
+}
+
+static void unlock(struct volume_work *w, struct locals *locals)
+{
+    struct local *i;
+
+    TREE_FOREACH_FROM(i, local_tree, locals_first(locals))
+    {
+        if (i->paused)
+            checking_pause(i, /* paused= */ false, w->turn->now_us);
+    }
+    w->context->data_lock = (struct data_lock){0};
+    w->context->dirty = true;
+}
+
+/* False: one of them is starting or stopping. */
+static bool list_writers(struct volume_work *w, struct locals *locals, const struct data_lock *lock,
+                         struct backup_order *order)
+{
+    struct ulid *ids = arena_array(&w->draft.mem, BACKUP_ORDER_INSTANCES_MAX_ITEMS, sizeof(*ids));
+    struct local *i;
+
+    order->instances = ids;
+    TREE_FOREACH_FROM(i, local_tree, locals_first(locals))
+    {
+        if (i->phase == PHASE_IDLE || !mounting_is_locked(w->context, lock, i))
+            continue;
+        if (i->phase != PHASE_UP || order->instances_n == BACKUP_ORDER_INSTANCES_MAX_ITEMS)
+            return false;
+        ids[order->instances_n++] = i->id;
+    }
+    return true;
+}
+
+static void begin(struct volume_work *w, struct locals *locals, struct task *task)
+{
+    struct backup_order order = order_of(task, &w->draft.mem);
+    struct data_lock lock = {.mode = DATA_LOCK_CAPTURE,
+                             .set = order.task == BACKUP_TASK_POOL ? order.pool.set
+                                                                   : order.snapshots.set};
+    struct buf encoded = {0};
+
+    if (!list_writers(w, locals, &lock, &order))
+        return;
+    for (uint32_t k = 0; k < order.instances_n; k++)
+        checking_pause(local_find(locals, &order.instances[k]), /* paused= */ true,
+                       w->turn->now_us);
+    w->context->data_lock = lock;
+    order.pause_ms = COPY_PAUSE_MAX_MS;
+    backup_order_encode(&encoded, &order);
+    emit(w, task,
+         &(struct effect_data_backup){.number = ++w->context->transfers,
+                                      .workspace = buf_bytes(&task->workspace),
+                                      .order = buf_bytes(&encoded),
+                                      .pool = true});
+    task->pause = TASK_PAUSE_RUNNING;
+    task->pause_began_us = w->turn->now_us;
+    buf_deinit(&encoded);
+}
+
+void copy_pause_settle(struct volume_work *w, struct locals *locals)
+{
+    const struct data_lock *lock = &w->context->data_lock;
+
+    /* What has waited for the lock gets the next step, before another pause begins. */
+    if (lock->mode == DATA_LOCK_CAPTURE && !ulid_is_zero(&lock->set) && !is_pausing(w)) {
+        unlock(w, locals);
+        (void)volume_work_is_due(w, w->turn->now_us + KITH_MS);
+        return;
+    }
+    for (struct task *task = w->tasks->first; task && lock->mode == DATA_LOCK_NONE;
+         task = task->next) {
+        if (is_in(task, TASK_PAUSE_WANTED))
+            begin(w, locals, task);
+    }
+}

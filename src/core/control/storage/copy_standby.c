@@ -1,0 +1,267 @@
+#include "core/control/storage/copy_standby.h"
+
+#include "core/control/catalog/copy_status.h"
+#include "core/control/catalog/service_status.h"
+#include "core/control/host/data_dirs.h"
+#include "core/control/host/mounting.h"
+#include "core/control/host/preflight.h"
+#include "core/control/storage/blobs.h"
+#include "core/control/storage/copy_work.h"
+#include "core/control/storage/write_lease.h"
+#include "core/wire/text.h"
+
+#include <string.h>
+
+/* ---- fetching ---- */
+
+struct task *copy_standby_fetch_task(struct volume_work *w, const struct volume *v)
+{
+    return tasks_get(w->tasks, w->turn, TASK_FETCH, &v->pool.set, &copy_work_first(w, v)->move);
+}
+
+/* Why a service could not start here; empty: all could. */
+static struct bytes probe_services(struct volume_work *w, const struct volume *first)
+{
+    const struct catalog *c = &w->context->catalog;
+    struct volume_group group = volumes_group(c, first->name, &w->draft.mem);
+    const char *why = "";
+
+    for (uint32_t k = 0; k < group.services_n; k++) {
+        const struct service *s = group.services[k];
+
+        if (!service_active(c, s))
+            continue;
+        struct task *task = tasks_get(w->tasks, w->turn, TASK_PROBE, &s->id, &s->row.spec);
+
+        if (task->state == TASK_NEW ||
+            (task->state == TASK_FAILED && volume_work_is_due(w, task->at_us + COPY_PROBE_RETRY)))
+            task_run(task, preflight_ask(w->context, w->turn, service_spec(c, s)));
+        if (task->failures)
+            why = arena_printf(&w->draft.mem, "cannot start " BYTES_FMT ": %s",
+                               BYTES_ARG(s->row.name), buf_cstr(&task->why));
+        (void)blobs_want_all(w->blobs, w->context, w->turn, service_spec(c, s));
+    }
+    return wire_text_make(&w->draft.mem, bytes_str(why), COPY_ROW_ERROR_MAX);
+}
+
+static bool is_used(const struct volume_work *w, const struct volume *first)
+{
+    const struct volume *v;
+    bool used = false;
+
+    SET_FOREACH(v, w, first)
+    used |= mounting_is_used(w->locals, v->name);
+    return used;
+}
+
+/* Whether this host may have proposed to take over from its copy. That proposal can be decided for as long as the table
+ * of volumes does not change, so the copy has to stay. */
+static bool may_take_over(const struct volume_work *w, const struct volume *first,
+                          const struct copy_snapshot *copy)
+{
+    const struct context *c = w->context;
+
+    return ulid_equal(&first->pool.promote, &c->self) ||
+           (first->pool.fencing != VOLUME_FENCING_OFF &&
+            copy_fence_of(&c->catalog, &first->home) > first->pool.term) ||
+           (first->state == VOLUME_STATE_STOPPED && ulid_equal(&copy->move, &first->move));
+}
+
+static void fetch(struct volume_work *w, const struct volume *first)
+{
+    const struct volume_pool *pool = &first->pool;
+    struct task *task = copy_standby_fetch_task(w, first);
+    struct copy_row row = copy_work_outcome(w, &pool->set, task);
+    struct copy_snapshot next = copy_work_row(w, &first->home, &pool->set).snapshot;
+    struct bytes unfit = probe_services(w, first);
+    int64_t now_ms = w->turn->wall_us / KITH_MS;
+    bool begins = node_lives(&w->context->catalog, &first->home) &&
+                  ulid_equal(&next.generation, &pool->generation) &&
+                  !ulid_equal(&next.id, &row.snapshot.id) &&
+                  !may_take_over(w, first, &row.snapshot) &&
+                  (task->state == TASK_DONE || copy_work_may_try(w, task));
+
+    if (!row.error.len || (row.unfit && !task->rounds))
+        row.error = unfit;
+    row.unfit = unfit.len > 0;
+    row.final_failed = false;
+    if (begins || task->state == TASK_DONE)
+        row.fetching = begins ? next.id : (struct ulid){0};
+    copy_work_write(w, &pool->set, &row);
+    if (!begins)
+        return;
+    struct ulid base = is_used(w, first) ? (struct ulid){0} : pool->base;
+
+    if (next.time_ms > now_ms) /* the home's clock is ahead, and the copy must not look younger */
+        next.time_ms = now_ms;
+    copy_work_run(
+        w, task,
+        &(struct pool_order){.task = POOL_TASK_RECEIVE,
+                             .set = pool->set,
+                             .snapshot = next,
+                             .keep = &row.snapshot.id, /* a promotion may choose it meanwhile */
+                             .keep_n = 1,
+                             .superseded = pool->superseded,
+                             .base = base},
+        &first->home);
+}
+
+/* ---- taking over ---- */
+
+static void promote(struct volume_work *w, const struct volume *first)
+{
+    const struct context *c = w->context;
+    struct copy_snapshot copy =
+        copy_row_for(w->turn->state, &c->self, first, &w->draft.mem).snapshot;
+    struct copy_snapshot last = copy_work_row(w, &first->home, &first->pool.set).snapshot;
+    unsigned long long age_s = copy_age_ms(&copy, w->turn->wall_us / KITH_MS) / 1000;
+    bool is_final = copy.final && ulid_equal(&copy.id, &last.id) &&
+                    ulid_equal(&copy.generation, &first->pool.generation);
+    struct bytes former = node_called(&c->catalog, &first->home);
+    struct volume_pool pool = first->pool;
+    const struct volume *v;
+
+    pool.generation = turn_ulid(w->turn);
+    pool.base = copy.id;
+    pool.superseded = pool.promote = (struct ulid){0};
+    pool.term = copy_fence_of(&c->catalog, &c->self);
+    copy_work_swap_standby(w, &pool, &first->home, &c->self);
+    SET_FOREACH(v, w, first)
+    {
+        struct volume *next = volume_draft_edit(&w->draft, v);
+
+        next->state = VOLUME_STATE_READY;
+        next->home = c->self;
+        next->pool = pool;
+        next->move = pool.generation;
+        next->target = next->previous = next->next_set = next->next_generation = (struct ulid){0};
+        next->expected_n = 0;
+        next->returned = false;
+        volume_work_note(w, v, "failed over from " BYTES_FMT " with a copy that was %llu s old%s",
+                         BYTES_ARG(former), age_s,
+                         is_final ? ", taken after its services had stopped"
+                                  : ", counting the time since the host failed");
+    }
+    volume_draft_close(&w->draft);
+}
+
+static void watch_home(struct volume_work *w, const struct volume *first)
+{
+    const struct context *c = w->context;
+    struct ulid chosen = first->pool.promote;
+
+    if (c->leaving || node_lives(&c->catalog, &first->home))
+        return;
+    if (ulid_is_zero(&chosen) &&
+        copy_status_obstacle(&c->catalog, w->turn, first, &chosen, &w->draft.mem))
+        return;
+    if (ulid_equal(&chosen, &c->self) &&
+        copy_status_can_serve(&c->catalog, w->turn, first, &chosen) &&
+        (first->pool.fencing == VOLUME_FENCING_OFF || write_lease_revoke(w, first)) &&
+        !w->draft.items)
+        promote(w, first);
+}
+
+/* ---- sets that this host has no part in ---- */
+
+static bool has_part(const struct volume_work *w, const struct ulid *set)
+{
+    const struct ulid *self = &w->context->self;
+    const struct volume *v;
+
+    VOLUMES_FOREACH (v, w) {
+        if (!ulid_equal(&v->pool.set, set) && !ulid_equal(&v->next_set, set))
+            continue;
+        if (v->state == VOLUME_STATE_REMOVING
+                ? volume_is_left_on(v, self)
+                : ulid_equal(&v->home, self) || ulid_equal(&v->target, self) ||
+                      copy_is_standby(v, self))
+            return true;
+    }
+    return false;
+}
+
+/* A data directory that was purged after it had ceased to be a volume. NULL: there is none. */
+static const struct ulid *find_purged(const struct volume_work *w, const struct copy_row *row)
+{
+    for (uint32_t k = 0; k < row->aside_volumes_n; k++) {
+        const struct ulid *id = &row->aside_volumes[k];
+
+        if (!volumes_get(w->draft.base, id) && data_dirs_are_dropped(w->turn, id))
+            return id;
+    }
+    return NULL;
+}
+
+static void purge_aside(struct volume_work *w, const struct copy_row *row)
+{
+    const struct ulid *id = find_purged(w, row);
+    struct task *task = id ? tasks_get(w->tasks, w->turn, TASK_PURGE, id, id) : NULL;
+
+    if (task && copy_work_may_try(w, task))
+        copy_work_run(w, task, &(struct pool_order){.task = POOL_TASK_REMOVE, .volume = *id},
+                      /* from= */ NULL);
+}
+
+static bool has_purged_since(const struct volume_work *w, kith_time since_us)
+{
+    const struct task *task = w->tasks->first;
+
+    while (task &&
+           !(task->kind == TASK_PURGE && task->state == TASK_DONE && task->at_us > since_us))
+        task = task->next;
+    return task != NULL;
+}
+
+static void drop(struct volume_work *w, const struct ulid *set)
+{
+    struct task *task = tasks_get(w->tasks, w->turn, TASK_DROP, set, set);
+    const struct volume *first = copy_set_first(w->draft.base, set);
+    struct pool_order order = {.task = POOL_TASK_DROP, .set = *set};
+    struct copy_row row = copy_work_outcome(w, set, task);
+
+    purge_aside(w, &row);
+    if (first)
+        order.superseded = first->pool.superseded;
+    row.snapshot = (struct copy_snapshot){0};
+    row.fetching = (struct ulid){0};
+    copy_work_write(w, set, task->state == TASK_DONE && !row.aside ? NULL : &row);
+    if (copy_work_may_try(w, task) || (task->state == TASK_DONE && row.aside &&
+                                       (has_purged_since(w, task->began_us) ||
+                                        volume_work_is_due(w, task->at_us + COPY_ASIDE_LOOK))))
+        copy_work_run(w, task, &order,
+                      /* from= */ NULL);
+}
+
+static void drop_others(struct volume_work *w)
+{
+    struct bytes self = ulid_bytes(&w->context->self);
+    struct buf sets = {0};
+    struct ulid set;
+
+    for (const struct row *row = state_first(w->turn->state, TABLE_ID_COPY, self); row;
+         row = state_next(w->turn->state, row, self))
+        buf_append(&sets, row->key.data + self.len, sizeof(set.b));
+    for (size_t at = 0; at < sets.len; at += sizeof(set.b)) {
+        memcpy(set.b, sets.data + at, sizeof(set.b));
+        if (!has_part(w, &set))
+            drop(w, &set);
+    }
+    buf_deinit(&sets);
+}
+
+void copy_standby_settle(struct volume_work *w)
+{
+    const struct ulid *self = &w->context->self;
+    const struct volume *v;
+
+    VOLUMES_FOREACH (v, w) {
+        if (!volume_is_pooled(v) || !(copy_is_standby(v, self) || ulid_equal(&v->target, self)) ||
+            copy_work_first(w, v) != v)
+            continue;
+        fetch(w, v);
+        watch_home(w, v);
+    }
+    if (w->draft.base->number) /* a host that has lost its registry may get its rows first */
+        drop_others(w);
+}

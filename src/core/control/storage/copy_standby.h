@@ -1,0 +1,21 @@
+#ifndef KITH_CONTROL_COPY_STANDBY_H
+#define KITH_CONTROL_COPY_STANDBY_H
+/*
+ * A standby of a copy set, or the target of its move: it fetches each snapshot that the home publishes, and the images
+ * of the services. A host that is neither deletes its snapshots.
+ *
+ * When the home is down, the live standby with the newest copy takes over, after it has revoked the home's lease
+ * (write_lease.h). It does so automatically only if that copy has every volume of the group, is at most `max_loss`
+ * old, is no older than the last failover, and is the final one if the home has shut down.
+ */
+#include "core/control/storage/volume_work.h"
+
+#define COPY_PROBE_RETRY (1 * KITH_MIN)
+#define COPY_ASIDE_LOOK  (10 * KITH_MIN) /* whether an operator has deleted what was kept aside */
+
+void copy_standby_settle(struct volume_work *w);
+
+/* The task that fetches the snapshots of v's set. It starts again with each move. */
+struct task *copy_standby_fetch_task(struct volume_work *w, const struct volume *v);
+
+#endif

@@ -1,0 +1,156 @@
+#include "core/control/storage/directory_volumes.h"
+
+#include "core/control/catalog/service_status.h"
+#include "core/control/host/data_dirs.h"
+#include "core/control/placement/hold.h"
+#include "core/control/storage/copy_work.h"
+
+static const struct placement *first_placement(const struct service *s)
+{
+    struct slot first = slot_ordinal(0);
+
+    return s ? catalog_placement(s, &first) : NULL;
+}
+
+/* ---- entering ---- */
+
+/* Data that move as a slot's, or have to follow named volumes, arrive first. */
+static bool stays_here(const struct volume_work *w, const struct service_spec *spec,
+                       const struct placement *p)
+{
+    const struct context *c = w->context;
+    const struct volume *anchor = volumes_anchor(&c->catalog, spec);
+
+    if (anchor ? !ulid_equal(&anchor->home, &c->self) || volume_is_moving(anchor)
+               : spec_has_volumes(spec))
+        return false;
+    return ulid_is_zero(&p->row.came_from) &&
+           (ulid_is_zero(&p->row.to) || ulid_equal(&p->row.to, &c->self));
+}
+
+static void enter(struct volume_work *w, const struct service *s)
+{
+    const struct context *c = w->context;
+    const struct service_spec *spec = service_spec(&c->catalog, s);
+    const struct placement *p = first_placement(s);
+
+    if (!p || !spec_pools_directory(spec) || volumes_directory_of(w->draft.base, spec))
+        return;
+    struct holding data = hold_of(&c->catalog, p);
+    struct volume v = {.id = data.lineage,
+                       .name = volume_directory_name(spec_data_dir(spec), &w->draft.mem),
+                       .stack = spec->stack.name,
+                       .service = spec->stack.name.len ? bytes_str("") : spec->name,
+                       .state = VOLUME_STATE_READY,
+                       .home = c->self};
+
+    if (!ulid_equal(ulid_is_zero(&data.node) ? &p->row.node : &data.node, &c->self) ||
+        !stays_here(w, spec, p))
+        return;
+    if (ulid_is_zero(&v.id)) {
+        v.state = VOLUME_STATE_CREATING;
+        v.empty = ulid_is_zero(&data.node) && !ulid_is_zero(&p->row.data);
+        if (v.empty || !data_dirs_find(c, w->turn, spec_data_dir(spec), &p->slot, &v.id))
+            v.id = turn_ulid(w->turn);
+    }
+    if (!volumes_get(w->draft.base, &v.id)) /* else its predecessor is still being deleted */
+        (void)volume_draft_add(&w->draft, &v);
+}
+
+static void create(struct volume_work *w, const struct volume *v)
+{
+    struct task *task = tasks_get(w->tasks, w->turn, TASK_CREATE, &v->id, &v->id);
+
+    if (task->state == TASK_DONE) {
+        struct volume *next = volume_draft_edit(&w->draft, v);
+
+        next->state = VOLUME_STATE_READY;
+        next->empty = false;
+        next->note = (struct bytes){0};
+        return;
+    }
+    if (task->state == TASK_FAILED)
+        volume_work_note(w, v, "%s", buf_cstr(&task->why));
+    if (copy_work_may_try(w, task))
+        copy_work_run(
+            w, task,
+            &(struct pool_order){.task = POOL_TASK_CLAIM, .volume = v->id, .empty = v->empty},
+            /* from= */ NULL);
+}
+
+/* ---- releasing ---- */
+
+/* The placement takes over, so it has to know where the data are. A host in `leftovers` would delete data that have
+ * moved there as the slot's. A former home that still has its row would take its outdated data for the slot's. */
+static bool may_release(struct volume_work *w, const struct volume *v)
+{
+    if (v->state != VOLUME_STATE_READY || volume_is_pooled(v) || v->leftovers_n ||
+        data_dirs_are_elsewhere(w->context, w->turn, &v->id))
+        return false;
+    const struct catalog *c = &w->context->catalog;
+    const struct service *s = volume_work_user(w, v);
+    const struct placement *p = first_placement(s);
+    struct holding placed = hold_as_placed(c, p);
+
+    if (s && spec_pools_directory(service_spec(c, s)))
+        return false;
+    return !p || !hold_counts(service_spec(c, s)) ||
+           (ulid_equal(&placed.node, &v->home) && ulid_equal(&placed.lineage, &v->id));
+}
+
+/* ---- each of them ---- */
+
+/* Whether the placement, as this host knows it, has the data here. */
+static bool is_placed_here(struct volume_work *w, const struct volume *v)
+{
+    const struct placement *p = first_placement(volume_work_user(w, v));
+    struct holding placed = hold_as_placed(&w->context->catalog, p);
+
+    return v->state != VOLUME_STATE_REMOVING && ulid_equal(&placed.node, &w->context->self) &&
+           ulid_equal(&placed.lineage, &v->id);
+}
+
+static void settle_row(struct volume_work *w, const struct volume *v, bool is_here)
+{
+    struct slot first = slot_ordinal(0);
+    struct data_row row;
+    bool has = data_dirs_read(w->context, w->turn, &v->id, &row, &w->draft.mem);
+
+    if (has && !is_here && !is_placed_here(w, v))
+        data_dirs_forget(w->context, w->turn, &v->id);
+    else if (!has && is_here && volume_directory_is_current(v->name))
+        data_dirs_arrived(w->context, w->turn, volume_directory_service(v->name), &first, &v->id);
+}
+
+static void visit(struct volume_work *w, const struct volume *v)
+{
+    bool is_home = ulid_equal(&v->home, &w->context->self) && v->state != VOLUME_STATE_REMOVING;
+
+    settle_row(w, v, is_home);
+    if (v->state != VOLUME_STATE_REMOVING && data_dirs_are_dropped(w->turn, &v->id) &&
+        !volume_work_user(w, v))
+        volume_work_remove(w, v);
+    else if (is_home && v->state == VOLUME_STATE_CREATING)
+        create(w, v);
+    else if (is_home && may_release(w, v))
+        volume_draft_release(&w->draft, v);
+}
+
+void directory_volumes_settle(struct volume_work *w)
+{
+    const struct catalog *c = &w->context->catalog;
+    const struct service *s;
+    const struct volume *v;
+
+    VOLUMES_FOREACH (v, w) {
+        if (volume_is_directory(v->name))
+            visit(w, v);
+    }
+    if (!c->copied || w->context->leaving)
+        return;
+    SERVICES_FOREACH(s, c)
+    {
+        if (s->copied && service_kept(c, s))
+            enter(w, s);
+    }
+}

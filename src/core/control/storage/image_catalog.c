@@ -1,0 +1,211 @@
+#include "core/control/storage/image_catalog.h"
+
+#include "core/control/catalog/service_status.h"
+#include "core/control/catalog/versions.h"
+#include "core/control/storage/pushed_tags.h"
+#include "core/wire/image_reference.h"
+#include "core/wire/text.h"
+
+#include <stdlib.h>
+
+bool image_catalog_concerns(const struct row *spec)
+{
+    struct arena mem = {0};
+    struct spec_row row;
+    struct wire_error err;
+    bool ret = spec->value.len && spec_row_decode(&row, spec->value, &mem, &err) == 0 &&
+               row.spec.container.image.len;
+
+    arena_deinit(&mem);
+    return ret;
+}
+
+/* ---- hosts ---- */
+
+/* Goes round the members once, from this host on. NULL at the end. */
+static const struct member *next_other(const struct context *c, const struct member *m)
+{
+    const struct members *members = c->catalog.members;
+
+    for (m = m ? m : members_get(members, &c->self); m;) {
+        m = members_next(members, m);
+        m = m ? m : members_first(members);
+        if (ulid_equal(&m->id, &c->self))
+            break;
+        if (node_lives(&c->catalog, &m->id) && member_uri(m, ADDR_ROLE_BULK).len)
+            return m;
+    }
+    return NULL;
+}
+
+static struct image_host host_of(const struct context *c, const struct member *m)
+{
+    return (struct image_host){
+        .node = m->id,
+        .name = wire_text_clip(node_name(&c->catalog, &m->id), IMAGE_HOST_NAME_MAX),
+        .uri = member_uri(m, ADDR_ROLE_BULK)};
+}
+
+uint32_t image_catalog_others(const struct context *c, struct image_host *ret, uint32_t most)
+{
+    uint32_t n = 0;
+
+    for (const struct member *m = next_other(c, NULL); m && n < most; m = next_other(c, m))
+        ret[n++] = host_of(c, m);
+    return n;
+}
+
+/* ---- images ---- */
+
+struct listing {
+    const struct turn *turn;
+    struct named_image *items;
+    uint32_t count;
+    struct arena *mem;
+};
+
+static void add_version(struct listing *l, const struct service *s, const struct ulid *version)
+{
+    struct arena mem = {0};
+    const struct service_spec *spec = version_spec(l->turn->state, &s->id, version, &mem);
+
+    if (spec && spec->container.image.len)
+        l->items[l->count++] =
+            (struct named_image){.reference = image_reference_of(&spec->container, l->mem),
+                                 .current = ulid_equal(version, &s->row.spec),
+                                 .service = s};
+    arena_deinit(&mem);
+}
+
+static void add_service(struct listing *l, const struct service *s)
+{
+    struct ulid applied = service_applied(s), before;
+
+    add_version(l, s, &s->row.spec);
+    if (!ulid_equal(&applied, &s->row.spec))
+        add_version(l, s, &applied);
+    if (version_before(l->turn->state, &s->id, &s->row.spec, &before))
+        add_version(l, s, &before);
+}
+
+/* Of equal references, a current one comes first. */
+static int compare_images(const void *a, const void *b)
+{
+    const struct named_image *x = a, *y = b;
+    int order = bytes_compare(x->reference, y->reference);
+
+    return order ? order : (int)y->current - (int)x->current;
+}
+
+static void sort_unique(struct listing *l)
+{
+    uint32_t n = 0;
+
+    qsort(l->items, l->count, sizeof(*l->items), compare_images);
+    for (uint32_t k = 0; k < l->count && n < IMAGE_CATALOG_IMAGES_MAX_ITEMS; k++) {
+        if (!n || !bytes_equal(l->items[n - 1].reference, l->items[k].reference))
+            l->items[n++] = l->items[k];
+    }
+    l->count = n;
+}
+
+/* ---- who has them ---- */
+
+static int compare_to_reference(const void *reference, const void *image)
+{
+    return bytes_compare(*(const struct bytes *)reference,
+                         ((const struct named_image *)image)->reference);
+}
+
+/* NULL: no service names the image of this row. */
+static struct named_image *image_of(const struct listing *l, const struct row *row)
+{
+    struct arena mem = {0};
+    struct image_row says;
+    struct wire_error err;
+    struct named_image *ret =
+        image_row_decode(&says, row->value, &mem, &err)
+            ? NULL
+            : bsearch(&says.reference, l->items, l->count, sizeof(*l->items), compare_to_reference);
+
+    arena_deinit(&mem);
+    return ret;
+}
+
+/* `m` NULL: this host. */
+static void read_rows(const struct listing *l, const struct context *c, const struct member *m)
+{
+    struct bytes node = ulid_bytes(m ? &m->id : &c->self);
+
+    for (const struct row *row = state_first(l->turn->state, TABLE_ID_IMAGE, node); row;
+         row = state_next(l->turn->state, row, node)) {
+        struct named_image *image = image_of(l, row);
+
+        if (image && !m)
+            image->here = true;
+        else if (image && image->hosts && image->holders < IMAGE_CATALOG_HOLDERS)
+            image->hosts[image->holders++] = host_of(c, m);
+    }
+}
+
+/* After the holders: any other host may have the layout in its file system. Returns how many are listed. */
+static uint32_t add_other_hosts(const struct context *c, struct named_image *image)
+{
+    uint32_t n = image->holders;
+
+    for (const struct member *m = next_other(c, NULL); m && n < IMAGE_ENTRY_HOSTS_MAX_ITEMS;
+         m = next_other(c, m)) {
+        uint32_t k = 0;
+
+        while (k < image->holders && !ulid_equal(&image->hosts[k].node, &m->id))
+            k++;
+        if (k == image->holders)
+            image->hosts[n++] = host_of(c, m);
+    }
+    return n;
+}
+
+static struct image_entry *find_hosts(const struct listing *l, const struct context *c)
+{
+    struct image_entry *entries = arena_array(l->mem, l->count + 1, sizeof(*entries));
+    bool shared = members_feature(c->catalog.members) >= FEATURE_IMAGES;
+
+    for (uint32_t k = 0; shared && k < l->count; k++) {
+        struct named_image *image = &l->items[k];
+        uint32_t most = image_reference_is_layout(image->reference) ? IMAGE_ENTRY_HOSTS_MAX_ITEMS
+                                                                    : IMAGE_CATALOG_HOLDERS;
+
+        if (image_reference_digest(image->reference).len)
+            image->hosts = arena_array(l->mem, most, sizeof(*image->hosts));
+    }
+    read_rows(l, c, NULL);
+    for (const struct member *m = next_other(c, NULL); m; m = next_other(c, m))
+        read_rows(l, c, m);
+    for (uint32_t k = 0; k < l->count; k++) {
+        struct named_image *image = &l->items[k];
+
+        entries[k] = (struct image_entry){image->reference, image->hosts, image->holders};
+        if (image->hosts && image_reference_is_layout(image->reference))
+            entries[k].hosts_n = add_other_hosts(c, image);
+    }
+    return entries;
+}
+
+struct named_images image_catalog_make(const struct context *c, const struct turn *t,
+                                       const struct ulid *services, size_t count, struct arena *mem)
+{
+    struct pushed_references pushed = pushed_tags_kept(t->state, services, count, mem);
+    struct listing l = {t, arena_array(mem, 3 * count + pushed.count + 1, sizeof(*l.items)), 0,
+                        mem};
+
+    for (size_t k = 0; k < pushed.count; k++)
+        l.items[l.count++] = (struct named_image){.reference = pushed.items[k]};
+    for (size_t k = 0; k < count; k++) {
+        const struct service *s = catalog_get(&c->catalog, &services[k]);
+
+        if (s && s->known)
+            add_service(&l, s);
+    }
+    sort_unique(&l);
+    return (struct named_images){{find_hosts(&l, c), l.count}, l.items};
+}

@@ -1,0 +1,432 @@
+#include "core/control/storage/image_copies.h"
+
+#include "core/control/catalog/service_status.h"
+#include "core/control/catalog/tags.h"
+#include "core/control/common/reply.h"
+#include "core/control/storage/image_catalog.h"
+#include "core/control/storage/image_list.h"
+#include "core/control/storage/pushed_tags.h"
+#include "core/state/hash.h"
+#include "lib/base/hlc.h"
+#include "lib/base/mem.h"
+
+#include <string.h>
+
+#define ID_BYTES  sizeof(struct ulid)
+#define PRUNE_KEY "images/prune" /* of table cluster; each write is a request */
+
+struct standby_copy {
+    struct standby_copy *next;
+    struct buf reference;
+    uint64_t number; /* 0: it waits until due_us */
+    kith_time due_us, pause_us;
+};
+
+static void drop_copy(struct standby_copy **at)
+{
+    struct standby_copy *copy = *at;
+
+    *at = copy->next;
+    buf_deinit(&copy->reference);
+    mem_free(copy);
+}
+
+void image_copies_deinit(struct image_copies *all)
+{
+    while (all->copies)
+        drop_copy(&all->copies);
+    buf_deinit(&all->services);
+}
+
+static uint64_t order(struct context *c, struct turn *t, enum images_task task, struct bytes what)
+{
+    effects_add(t->out, &(struct effect){.kind = EFFECT_IMAGES,
+                                         .images = {.number = ++c->transfers,
+                                                    .task = task,
+                                                    .cluster = t->post->cluster,
+                                                    .order = what}});
+    return c->transfers;
+}
+
+/* ---- services with images ---- */
+
+/* The offset of the first id that is not less than this one. */
+static size_t find_service(const struct buf *ids, const uint8_t *id)
+{
+    size_t low = 0, high = ids->len / ID_BYTES;
+
+    while (low < high) {
+        size_t middle = (low + high) / 2;
+
+        if (memcmp(ids->data + middle * ID_BYTES, id, ID_BYTES) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low * ID_BYTES;
+}
+
+static bool has_service(const struct buf *ids, const uint8_t *id)
+{
+    size_t at = find_service(ids, id);
+
+    return at < ids->len && memcmp(ids->data + at, id, ID_BYTES) == 0;
+}
+
+static void note_spec(struct buf *ids, const struct row *row)
+{
+    if (has_service(ids, row->key.data) || !image_catalog_concerns(row))
+        return;
+    size_t at = find_service(ids, row->key.data);
+
+    buf_append(ids, row->key.data, ID_BYTES);
+    memmove(ids->data + at + ID_BYTES, ids->data + at, ids->len - at - ID_BYTES);
+    memcpy(ids->data + at, row->key.data, ID_BYTES);
+}
+
+static void forget_removed(struct buf *ids, const struct turn *t)
+{
+    size_t kept = 0;
+
+    for (size_t at = 0; at < ids->len; at += ID_BYTES) {
+        if (!state_first(t->state, TABLE_ID_SPEC, bytes_of(ids->data + at, ID_BYTES)))
+            continue;
+        memmove(ids->data + kept, ids->data + at, ID_BYTES);
+        kept += ID_BYTES;
+    }
+    ids->len = kept;
+}
+
+static bool is_in_use(const struct image_copies *all)
+{
+    return all->services.len || all->has_tags;
+}
+
+static void load(struct image_copies *all, const struct context *c, const struct turn *t)
+{
+    for (struct row row = {0}; state_walk(t->state, TABLE_ID_SPEC, &row);)
+        note_spec(&all->services, &row);
+    all->loaded = true;
+    all->has_tags = pushed_tags_exist(t->state);
+    all->stale = is_in_use(all) || state_first(t->state, TABLE_ID_IMAGE, ulid_bytes(&c->self));
+}
+
+void image_copies_row(struct image_copies *all, struct context *c, const struct turn *t,
+                      const struct row *row)
+{
+    bool of_service = row->table == TABLE_ID_SPEC || row->table == TABLE_ID_SERVICE ||
+                      row->table == TABLE_ID_VERSION || row->table == TABLE_ID_COUNT ||
+                      row->table == TABLE_ID_PLACEMENT;
+    bool of_hosts = row->table == TABLE_ID_IMAGE || row->table == TABLE_ID_MEMBER ||
+                    row->table == TABLE_ID_VERDICT;
+
+    if (row->table == TABLE_ID_CLUSTER && bytes_equal_str(row->key, PRUNE_KEY) &&
+        t->wall_us - hlc_wall_us(row->version.minor) < IMAGE_COPIES_PRUNE_FRESH &&
+        state_first(t->state, TABLE_ID_IMAGE, ulid_bytes(&c->self)))
+        all->prune_due = all->stale = c->dirty = true;
+    if (row->table == TABLE_ID_SPEC && all->loaded)
+        note_spec(&all->services, row);
+    if (of_service ? has_service(&all->services, row->key.data) : of_hosts && is_in_use(all))
+        all->stale = c->dirty = true;
+    if (pushed_tags_is_row(row)) {
+        all->has_tags = pushed_tags_exist(t->state);
+        all->hurry_until_us = t->now_us + IMAGE_COPIES_HURRY;
+        all->stale = c->dirty = true;
+    }
+}
+
+/* ---- standby copies ---- */
+
+static bool holds(const struct named_image *image, const struct ulid *node)
+{
+    for (uint32_t k = 0; k < image->holders; k++) {
+        if (ulid_equal(&image->hosts[k].node, node))
+            return true;
+    }
+    return false;
+}
+
+static bool could_take_over(const struct context *c, const struct named_image *image,
+                            const struct member *m)
+{
+    const struct service_spec *spec =
+        image->service ? service_spec(&c->catalog, image->service) : NULL;
+
+    return m && spec && tags_allow(m, spec) && !drains_has(&c->drains, &m->id);
+}
+
+/* How many live hosts without the image come before this one. Those that could run its service come first. */
+static uint32_t turn_of(const struct context *c, const struct named_image *image)
+{
+    const struct members *members = c->catalog.members;
+    /* All versions of a pushed image have the same order, so that the second host has their common layers. */
+    struct bytes key = image_reference_is_pushed(image->reference)
+                           ? image_reference_owner(image->reference).name
+                           : image->reference;
+    uint64_t own = hash64_pair(key, ulid_bytes(&c->self));
+    bool able = could_take_over(c, image, members_get(members, &c->self));
+    uint32_t before = 0;
+
+    for (const struct member *m = members_first(members); m && before < IMAGE_COPIES_TURNS;
+         m = members_next(members, m)) {
+        if (!node_lives(&c->catalog, &m->id) || holds(image, &m->id))
+            continue;
+        bool other = could_take_over(c, image, m);
+
+        before += other != able ? other : hash64_pair(key, ulid_bytes(&m->id)) > own;
+    }
+    return before;
+}
+
+/* How many more hosts should have it for a failover. */
+static uint32_t standbys_missing(const struct context *c, const struct named_image *image)
+{
+    uint32_t standbys = 0;
+
+    if (!image->service || !service_wanted(&c->catalog, image->service) ||
+        image->holders >= IMAGE_CATALOG_HOLDERS)
+        return 0;
+    for (uint32_t k = 0; k < image->holders; k++) {
+        const struct ulid *node = &image->hosts[k].node;
+
+        standbys += !service_is_placed_on(image->service, node) &&
+                    could_take_over(c, image, members_get(c->catalog.members, node));
+    }
+    return standbys < IMAGE_COPIES_STANDBYS ? IMAGE_COPIES_STANDBYS - standbys : 0;
+}
+
+static uint64_t size_of(const struct context *c, const struct turn *t,
+                        const struct named_image *image)
+{
+    struct arena mem = {0};
+    struct image_row row;
+    uint64_t bytes = image_rows_find(&c->catalog, t, image->reference, &row, &mem) ? row.bytes : 0;
+
+    arena_deinit(&mem);
+    return bytes;
+}
+
+/* What is left of this host's budget after the standby copies that it has. */
+static uint64_t budget_left(const struct context *c, const struct turn *t,
+                            const struct named_images *named)
+{
+    const struct member *self = members_get(c->catalog.members, &c->self);
+    uint64_t disk = self && self->row ? self->row->capacity.disk_bytes : 0;
+    uint64_t budget = disk ? disk / IMAGE_COPIES_DISK_SHARE : UINT64_MAX, used = 0;
+
+    for (uint32_t k = 0; k < named->catalog.images_n; k++) {
+        const struct named_image *image = &named->items[k];
+
+        if (image->here && image->current && image->service &&
+            !service_is_placed_on(image->service, &c->self))
+            used += size_of(c, t, image);
+    }
+    return used < budget ? budget - used : 0;
+}
+
+/* When this host is to copy it; KITH_NEVER: it is not. Takes its size from *budget. */
+static kith_time delay_of(const struct context *c, const struct turn *t,
+                          const struct named_image *image, uint64_t *budget)
+{
+    if (image_reference_is_pushed(image->reference) && !image->here && image->holders == 1) {
+        uint32_t before = turn_of(c, image);
+
+        return before < IMAGE_COPIES_TURNS ? before * IMAGE_COPIES_PUSHED_TURN : KITH_NEVER;
+    }
+    if (!image->current || image->here || !image->holders)
+        return KITH_NEVER;
+    bool able = could_take_over(c, image, members_get(c->catalog.members, &c->self));
+    uint32_t missing = able ? standbys_missing(c, image) : 0;
+    uint64_t bytes = missing ? size_of(c, t, image) : 0;
+
+    if (bytes > *budget)
+        missing = 0;
+    uint32_t turn = missing || image->holders == 1 ? turn_of(c, image) : IMAGE_COPIES_TURNS;
+
+    if (turn >= IMAGE_COPIES_TURNS)
+        return KITH_NEVER;
+    *budget -= missing ? bytes : 0;
+    uint32_t at_once = missing ? missing : 1;
+
+    return IMAGE_COPIES_DELAY + (turn < at_once ? 0 : turn - at_once + 1) * IMAGE_COPIES_TURN;
+}
+
+/* Unlinks it from the list. NULL: it is not there. */
+static struct standby_copy *take_copy(struct standby_copy **at, struct bytes reference)
+{
+    while (*at && !bytes_equal(buf_bytes(&(*at)->reference), reference))
+        at = &(*at)->next;
+    struct standby_copy *copy = *at;
+
+    if (copy)
+        *at = copy->next;
+    return copy;
+}
+
+static void plan_copies(struct image_copies *all, const struct context *c, const struct turn *t,
+                        const struct named_images *named)
+{
+    struct standby_copy *former = all->copies, **end = &all->copies;
+    uint64_t budget = budget_left(c, t, named);
+
+    for (uint32_t k = 0; k < named->catalog.images_n; k++) {
+        const struct named_image *image = &named->items[k];
+        kith_time delay_us = delay_of(c, t, image, &budget);
+
+        if (delay_us == KITH_NEVER)
+            continue;
+        *end = take_copy(&former, image->reference);
+        if (!*end) {
+            *end = mem_alloc(sizeof(**end));
+            buf_append(&(*end)->reference, image->reference.data, image->reference.len);
+            (*end)->due_us = t->now_us + delay_us;
+            (*end)->pause_us = IMAGE_COPIES_RETRY;
+        }
+        end = &(*end)->next;
+    }
+    *end = NULL;
+    while (former)
+        drop_copy(&former);
+}
+
+/* One at a time: nothing waits for them. */
+static kith_time start_copy(struct image_copies *all, struct context *c, struct turn *t)
+{
+    struct standby_copy *first = all->copies;
+
+    for (struct standby_copy *copy = all->copies; copy; copy = copy->next) {
+        if (copy->number)
+            return KITH_NEVER;
+        if (copy->due_us < first->due_us)
+            first = copy;
+    }
+    if (!first || t->now_us < first->due_us)
+        return first ? first->due_us : KITH_NEVER;
+    first->number = order(c, t, IMAGES_TASK_COPY, buf_bytes(&first->reference));
+    return KITH_NEVER;
+}
+
+/* ---- the catalog ---- */
+
+static struct named_images make_catalog(struct image_copies *all, const struct context *c,
+                                        const struct turn *t, struct arena *mem)
+{
+    forget_removed(&all->services, t);
+    return image_catalog_make(c, t, (const struct ulid *)all->services.data,
+                              all->services.len / ID_BYTES, mem);
+}
+
+static void send_catalog(struct image_copies *all, struct context *c, struct turn *t)
+{
+    struct arena mem = {0};
+    struct buf encoded = {0};
+    struct named_images named = make_catalog(all, c, t, &mem);
+
+    image_catalog_encode(&encoded, &named.catalog);
+    all->number = order(c, t, IMAGES_TASK_CATALOG, buf_bytes(&encoded));
+    all->sent_us = t->now_us;
+    all->stale = false;
+    plan_copies(all, c, t, &named);
+    buf_deinit(&encoded);
+    arena_deinit(&mem);
+}
+
+static void take_inventory(struct context *c, struct turn *t, const struct event_data_moved *e)
+{
+    struct arena mem = {0};
+    struct image_inventory inventory;
+    struct wire_error err;
+
+    if (e->why.len)
+        effect_log(t->out, LOG_WARN_, BYTES_FMT, BYTES_ARG(e->why));
+    if (members_feature(c->catalog.members) >= FEATURE_IMAGES &&
+        image_inventory_decode(&inventory, e->result, &mem, &err) == 0)
+        image_rows_write(c, t, &inventory);
+    arena_deinit(&mem);
+}
+
+void image_copies_answered(struct image_copies *all, struct context *c, struct turn *t,
+                           const struct event_data_moved *e)
+{
+    if (all->number && e->number == all->number) {
+        all->number = 0;
+        take_inventory(c, t, e);
+        if (all->prune_due && !all->stale) { /* the store has the latest catalog */
+            all->prune_due = false;
+            all->prune_number = order(c, t, IMAGES_TASK_PRUNE, (struct bytes){0});
+        }
+        return;
+    }
+    all->stale |= all->prune_number && e->number == all->prune_number;
+    all->stale |= is_in_use(all); /* a copy or a probe may have fetched an image */
+    for (struct standby_copy *copy = all->copies; copy; copy = copy->next) {
+        if (!copy->number || copy->number != e->number)
+            continue;
+        copy->number = 0;
+        copy->due_us = t->now_us + copy->pause_us;
+        copy->pause_us = kith_time_min(2 * copy->pause_us, IMAGE_COPIES_RETRY_MAX);
+        if (e->why.len)
+            effect_log(t->out, LOG_INFO_, "cannot keep a second copy of an image: " BYTES_FMT,
+                       BYTES_ARG(e->why));
+    }
+}
+
+/* ---- requests ---- */
+
+void image_copies_list(struct image_copies *all, const struct context *c, struct turn *t,
+                       const struct incoming *in)
+{
+    struct arena mem = {0};
+    struct named_images named = make_catalog(all, c, t, &mem);
+
+    image_list_answer(c, t, in, &named);
+    arena_deinit(&mem);
+}
+
+void image_copies_prune(struct context *c, struct turn *t, const struct incoming *in)
+{
+    struct buf value = {0}, out = {0};
+
+    prune_row_encode(&value, &(struct prune_row){.request = turn_ulid(t)});
+    done_encode(&out, &(struct done){.text = bytes_str("the hosts remove their unused images")});
+    if (context_put(c, t, TABLE_ID_CLUSTER, bytes_str(PRUNE_KEY), buf_bytes(&value),
+                    /* major= */ 0))
+        turn_fail(t, in, FAIL_CODE_NOT_READY, "this host cannot store the request now; try again");
+    else
+        reply_send(t, in, WIRE_DONE, &out);
+    buf_deinit(&value);
+    buf_deinit(&out);
+}
+
+static uint64_t sum_of_processes(const struct locals *locals)
+{
+    struct local *i;
+    uint64_t sum = 0;
+
+    TREE_FOREACH_FROM(i, local_tree, locals_first(locals))
+    {
+        if (i->pid && i->spec && i->spec->container.image.len)
+            sum = sum * 31 + i->pid;
+    }
+    return sum;
+}
+
+kith_time image_copies_settle(struct image_copies *all, const struct locals *locals,
+                              struct context *c, struct turn *t)
+{
+    if (!all->loaded)
+        load(all, c, t);
+    if (!is_in_use(all) && !all->stale)
+        return KITH_NEVER;
+    uint64_t processes = sum_of_processes(locals);
+
+    all->stale |= processes != all->processes; /* a start may have fetched an image */
+    all->processes = processes;
+    kith_time pause_us =
+        t->now_us < all->hurry_until_us ? IMAGE_COPIES_HURRIED_PAUSE : IMAGE_COPIES_PAUSE;
+    kith_time due_us = all->sent_us + (all->stale ? pause_us : IMAGE_COPIES_REFRESH);
+
+    if (!all->number && t->now_us >= due_us)
+        send_catalog(all, c, t);
+    return kith_time_min(all->number ? KITH_NEVER : due_us, start_copy(all, c, t));
+}

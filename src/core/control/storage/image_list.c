@@ -1,0 +1,117 @@
+#include "core/control/storage/image_list.h"
+
+#include "core/control/catalog/service_status.h"
+#include "core/control/common/reply.h"
+#include "core/wire/image_reference.h"
+
+#include <stdlib.h>
+
+/* Something that is known about an image. */
+struct fact {
+    struct bytes reference;
+    struct bytes host, service;
+    uint64_t bytes;
+    bool kept;
+};
+
+static void add(struct buf *all, struct fact m)
+{
+    buf_append(all, &m, sizeof(m));
+}
+
+static void add_hosts(struct buf *all, const struct context *c, const struct turn *t,
+                      struct arena *mem)
+{
+    for (struct row row = {0}; state_walk(t->state, TABLE_ID_IMAGE, &row);) {
+        const struct ulid *node = (const struct ulid *)row.key.data;
+        struct image_row says;
+        struct wire_error err;
+
+        if (node_lives(&c->catalog, node) &&
+            image_row_decode(&says, arena_bytes(mem, row.value), mem, &err) == 0)
+            add(all, (struct fact){.reference = says.reference,
+                                   .host = node_name(&c->catalog, node),
+                                   .bytes = says.bytes});
+    }
+}
+
+static void add_services(struct buf *all, const struct context *c, struct arena *mem)
+{
+    const struct service *s;
+
+    SERVICES_FOREACH(s, &c->catalog)
+    {
+        const struct service_spec *spec =
+            service_kept(&c->catalog, s) ? service_spec(&c->catalog, s) : NULL;
+
+        if (spec && spec->container.image.len)
+            add(all, (struct fact){.reference = image_reference_of(&spec->container, mem),
+                                   .service = s->row.name});
+    }
+}
+
+static int compare_facts(const void *a, const void *b)
+{
+    const struct fact *x = a, *y = b;
+    int order =
+        bytes_compare(image_reference_plain(x->reference), image_reference_plain(y->reference));
+
+    if (!order)
+        order = bytes_compare(x->host, y->host);
+    return order ? order : bytes_compare(x->service, y->service);
+}
+
+/* Takes the facts of the first one's image. Returns how many they are. */
+static size_t describe(struct image_info *ret, const struct fact *all, size_t n, struct arena *mem)
+{
+    struct bytes reference = image_reference_plain(all[0].reference);
+    size_t count = 0;
+
+    while (count < n && bytes_equal(image_reference_plain(all[count].reference), reference))
+        count++;
+    struct bytes *hosts = arena_array(mem, count, sizeof(*hosts));
+    struct bytes *services = arena_array(mem, count, sizeof(*services));
+
+    *ret = (struct image_info){.image = image_reference_name(reference),
+                               .digest = image_reference_digest(reference),
+                               .hosts = hosts,
+                               .services = services};
+    for (const struct fact *m = all; m < all + count; m++) {
+        bool new_host = m->host.len && (m == all || !bytes_equal(m->host, m[-1].host));
+
+        ret->kept |= m->kept;
+        ret->bytes = m->bytes > ret->bytes ? m->bytes : ret->bytes;
+        ret->copies += new_host;
+        if (new_host && ret->hosts_n < IMAGE_INFO_HOSTS_MAX_ITEMS)
+            hosts[ret->hosts_n++] = m->host;
+        if (m->service.len && ret->services_n < IMAGE_INFO_SERVICES_MAX_ITEMS)
+            services[ret->services_n++] = m->service;
+    }
+    return count;
+}
+
+void image_list_answer(const struct context *c, struct turn *t, const struct incoming *in,
+                       const struct named_images *kept)
+{
+    struct arena mem = {0};
+    struct buf all = {0}, out = {0};
+
+    add_hosts(&all, c, t, &mem);
+    add_services(&all, c, &mem);
+    for (uint32_t k = 0; k < kept->catalog.images_n; k++)
+        add(&all, (struct fact){.reference = kept->items[k].reference, .kept = true});
+    struct fact *facts = (struct fact *)all.data;
+    size_t n = all.len / sizeof(*facts);
+    struct image_info *images = arena_array(&mem, n, sizeof(*images));
+    struct image_list list = {.images = images};
+
+    if (n)
+        qsort(facts, n, sizeof(*facts), compare_facts);
+    for (size_t at = 0; at < n && list.images_n < IMAGE_LIST_IMAGES_MAX_ITEMS;)
+        at += describe(&images[list.images_n++], facts + at, n - at, &mem);
+    image_list_encode(&out, &list);
+    reply_send(t, in, WIRE_IMAGE_LIST, &out);
+    buf_deinit(&all);
+    buf_deinit(&out);
+    arena_deinit(&mem);
+}

@@ -1,0 +1,239 @@
+#include "core/control/storage/image_pushes.h"
+
+#include "core/control/catalog/service_status.h"
+#include "core/control/common/image_rows.h"
+#include "core/control/common/reply.h"
+#include "core/control/storage/pushed_tags.h"
+#include "core/wire/gen/push.h"
+#include "lib/base/mem.h"
+#include "lib/base/volume_names.h"
+
+struct push_request {
+    struct push_request *next;
+    uint64_t number;
+    enum images_task task;
+    struct waiter client;
+};
+
+/* One request while it is taken. */
+struct taking {
+    struct image_pushes *all;
+    struct context *c;
+    struct turn *t;
+    const struct incoming *in;
+    struct wire_error err;
+    struct arena mem;
+};
+
+static void drop(struct image_pushes *all, struct push_request **at)
+{
+    struct push_request *r = *at;
+
+    *at = r->next;
+    all->count--;
+    mem_free(r);
+}
+
+void image_pushes_deinit(struct image_pushes *all)
+{
+    while (all->requests)
+        drop(all, &all->requests);
+}
+
+/* ---- get_pushed ---- */
+
+static uint32_t count_copies(struct taking *x, struct bytes pinned)
+{
+    const struct members *members = x->c->catalog.members;
+    uint32_t copies = 0;
+
+    for (const struct member *m = members_first(members); m; m = members_next(members, m))
+        copies += node_lives(&x->c->catalog, &m->id) && image_rows_has(x->t->state, &m->id, pinned);
+    return copies;
+}
+
+static void describe_hosts(struct taking *x, struct pushed_images *ret)
+{
+    const struct members *members = x->c->catalog.members;
+    const struct member *self = members_get(members, &x->c->self);
+    struct bytes *others =
+        arena_array(&x->mem, PUSHED_IMAGES_OTHER_ARCHITECTURES_MAX_ITEMS, sizeof(*others));
+
+    if (self && self->row)
+        ret->architecture = self->row->architecture;
+    ret->other_architectures = others;
+    for (const struct member *m = members_first(members); m; m = members_next(members, m)) {
+        uint32_t i = 0;
+
+        if (!m->row || !node_lives(&x->c->catalog, &m->id))
+            continue;
+        if (!m->row->architecture.len || bytes_equal(m->row->architecture, ret->architecture)) {
+            ret->wanted += ret->wanted < IMAGE_PUSHES_COPIES;
+            continue;
+        }
+        while (i < ret->other_architectures_n && !bytes_equal(others[i], m->row->architecture))
+            i++;
+        if (i == ret->other_architectures_n && i < PUSHED_IMAGES_OTHER_ARCHITECTURES_MAX_ITEMS)
+            others[ret->other_architectures_n++] = m->row->architecture;
+    }
+}
+
+static bool take_lookup(struct taking *x)
+{
+    struct get_pushed request;
+    struct buf out = {0};
+
+    if (get_pushed_decode(&request, x->in->payload, &x->mem, &x->err) != 0)
+        return false;
+    struct image_owner owner = image_reference_owner_for(request.stack, request.service);
+    struct pushed_image *images = arena_array(&x->mem, request.names_n + 1, sizeof(*images));
+    struct pushed_images answer = {.images = images, .images_n = request.names_n};
+
+    for (uint32_t i = 0; i < request.names_n; i++) {
+        if (pushed_tags_find(x->t->state, owner, request.names[i], &images[i].facts, &x->mem))
+            images[i].copies = count_copies(x, pushed_tags_pinned(&images[i].facts, &x->mem));
+    }
+    describe_hosts(x, &answer);
+    pushed_images_encode(&out, &answer);
+    reply_send(x->t, x->in, WIRE_PUSHED_IMAGES, &out);
+    buf_deinit(&out);
+    return true;
+}
+
+/* ---- changes ---- */
+
+/* False: the request has been refused. */
+static bool admit(struct taking *x, struct bytes reference)
+{
+    if (!reference.len || !bytes_equal(reference, image_reference_pushed((struct image_owner){0},
+                                                                         reference, &x->mem)))
+        turn_fail(x->t, x->in, FAIL_CODE_BAD_REQUEST,
+                  "the reference of a pushed image is pushed:OWNER/NAME:TAG");
+    else if (members_feature(x->c->catalog.members) < FEATURE_IMAGES)
+        turn_fail(x->t, x->in, FAIL_CODE_REJECTED,
+                  "some hosts run a version without pushed images: upgrade them first");
+    else if (x->all->count >= IMAGE_PUSHES_REQUESTS_MAX)
+        turn_fail(x->t, x->in, FAIL_CODE_BUSY, "this host is receiving too many images: try again");
+    else
+        return true;
+    return false;
+}
+
+static void begin(struct taking *x, enum images_task task, struct bytes order)
+{
+    struct push_request *r = mem_alloc(sizeof(*r));
+
+    *r = (struct push_request){x->all->requests, ++x->c->transfers, task, waiter_of(x->in)};
+    x->all->requests = r;
+    x->all->count++;
+    effects_add(x->t->out, &(struct effect){.kind = EFFECT_IMAGES,
+                                            .images = {.number = r->number,
+                                                       .task = task,
+                                                       .cluster = x->t->post->cluster,
+                                                       .order = order}});
+}
+
+static bool take_image(struct taking *x)
+{
+    struct push_order order = {0};
+    struct buf encoded = {0};
+
+    if (push_image_decode(&order.request, x->in->payload, &x->mem, &x->err) != 0)
+        return false;
+    if (!admit(x, order.request.reference))
+        return true;
+    if (!pushed_tags_have_room(x->t->state, order.request.reference)) {
+        turn_fail(x->t, x->in, FAIL_CODE_REJECTED,
+                  "an owner has at most %u pushed tags: remove some with `kith push --untag`",
+                  PUSHED_TAGS_MAX);
+        return true;
+    }
+    struct bytes previous = pushed_tags_previous(x->t->state, order.request.reference, &x->mem);
+
+    if (previous.len && !image_rows_has(x->t->state, &x->c->self, previous) &&
+        count_copies(x, previous))
+        order.previous = previous;
+    push_order_encode(&encoded, &order);
+    begin(x, IMAGES_TASK_PUSH, buf_bytes(&encoded));
+    buf_deinit(&encoded);
+    return true;
+}
+
+static bool take_layer(struct taking *x)
+{
+    struct put_layer part;
+
+    if (put_layer_decode(&part, x->in->payload, &x->mem, &x->err) != 0)
+        return false;
+    if (!blob_digest_ok(part.blob) || part.offset > part.size ||
+        part.data.len > part.size - part.offset)
+        turn_fail(x->t, x->in, FAIL_CODE_BAD_REQUEST,
+                  "a part of a layer needs a SHA-256 and data within the stated size");
+    else if (admit(x, part.reference))
+        begin(x, IMAGES_TASK_LAYER, x->in->payload);
+    return true;
+}
+
+static bool take_untag(struct taking *x)
+{
+    struct untag_image request;
+    struct waiter client = waiter_of(x->in);
+
+    if (untag_image_decode(&request, x->in->payload, &x->mem, &x->err) != 0)
+        return false;
+    if (!admit(x, request.reference))
+        return true;
+    if (pushed_tags_delete(x->c, x->t, request.reference))
+        waiter_done(&client, x->t, (struct bytes){0});
+    else
+        turn_fail(x->t, x->in, FAIL_CODE_REJECTED, "there is no tag " BYTES_FMT,
+                  BYTES_ARG(request.reference));
+    return true;
+}
+
+void image_pushes_receive(struct image_pushes *all, struct context *c, struct turn *t,
+                          const struct incoming *in)
+{
+    struct taking x = {.all = all, .c = c, .t = t, .in = in};
+    uint32_t kind = in->envelope->kind;
+    bool readable = kind == WIRE_GET_PUSHED   ? take_lookup(&x)
+                    : kind == WIRE_PUSH_IMAGE ? take_image(&x)
+                    : kind == WIRE_PUT_LAYER  ? take_layer(&x)
+                                              : take_untag(&x);
+
+    if (!readable)
+        reply_bad(t, in, &x.err);
+    arena_deinit(&x.mem);
+}
+
+static void finish_push(const struct push_request *r, struct context *c, struct turn *t,
+                        struct bytes encoded)
+{
+    struct arena mem = {0};
+    struct push_result result;
+    struct wire_error err;
+
+    if (push_result_decode(&result, encoded, &mem, &err) == 0 && result.facts)
+        pushed_tags_put(c, t, result.facts);
+    waiter_answer_stored(&r->client, t, WIRE_PUSH_RESULT, encoded);
+    arena_deinit(&mem);
+}
+
+bool image_pushes_answered(struct image_pushes *all, struct context *c, struct turn *t,
+                           const struct event_data_moved *e)
+{
+    struct push_request **at = &all->requests;
+
+    while (*at && (*at)->number != e->number)
+        at = &(*at)->next;
+    if (!*at)
+        return false;
+    if (e->why.len)
+        waiter_fail(&(*at)->client, t, FAIL_CODE_REJECTED, e->why);
+    else if ((*at)->task == IMAGES_TASK_LAYER)
+        waiter_answer(&(*at)->client, t, WIRE_LAYER_RECEIVED, e->result);
+    else
+        finish_push(*at, c, t, e->result);
+    drop(all, at);
+    return true;
+}

@@ -1,0 +1,32 @@
+#ifndef KITH_CONTROL_IMAGE_PUSHES_H
+#define KITH_CONTROL_IMAGE_PUSHES_H
+/*
+ * The messages of proto/push.toml. A client pushes an image like this:
+ *
+ *     push_image    the host names the layers that it lacks
+ *     put_layer     for each part of those
+ *     push_image    the host verifies and unpacks them, and the tag moves (pushed_tags.h)
+ *     get_pushed    until a second host has the image (image_copies.h)
+ */
+#include "core/control/common/reply.h"
+
+#define IMAGE_PUSHES_COPIES       2u
+#define IMAGE_PUSHES_REQUESTS_MAX 16u /* that wait for the disk */
+
+struct context;
+struct push_request;
+
+struct image_pushes { /* a zeroed one is valid */
+    struct push_request *requests;
+    uint32_t count;
+};
+
+void image_pushes_deinit(struct image_pushes *all);
+
+void image_pushes_receive(struct image_pushes *all, struct context *c, struct turn *t,
+                          const struct incoming *in);
+/* False: it is the answer to something else. */
+bool image_pushes_answered(struct image_pushes *all, struct context *c, struct turn *t,
+                           const struct event_data_moved *e);
+
+#endif

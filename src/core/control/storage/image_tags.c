@@ -1,0 +1,119 @@
+#include "core/control/storage/image_tags.h"
+
+#include "core/control/common/reply.h"
+#include "core/control/secrets/image_logins.h"
+#include "core/control/secrets/sealing.h"
+#include "core/control/storage/image_catalog.h"
+#include "lib/base/mem.h"
+
+struct tag_request {
+    struct tag_request *next;
+    uint64_t number;
+    struct waiter client;
+};
+
+static void drop(struct image_tags *all, struct tag_request **at)
+{
+    struct tag_request *r = *at;
+
+    *at = r->next;
+    all->count--;
+    mem_free(r);
+}
+
+void image_tags_deinit(struct image_tags *all)
+{
+    while (all->requests)
+        drop(all, &all->requests);
+}
+
+/* One for each registry, which the same choice gives for all of its images. */
+static void add_logins(struct resolve_order *order, const struct context *c, struct turn *t,
+                       const struct incoming *in)
+{
+    const struct resolve_images *r = &order->request;
+    struct arena *mem = &t->out->mem;
+    struct bytes names[RESOLVE_ORDER_LOGINS_MAX_ITEMS];
+    struct bytes *values = arena_array(mem, RESOLVE_ORDER_LOGINS_MAX_ITEMS, sizeof(*values));
+
+    order->logins = values;
+    for (uint32_t i = 0; i < r->references_n && order->logins_n < RESOLVE_ORDER_LOGINS_MAX_ITEMS;
+         i++) {
+        struct bytes name = image_logins_choose(t, in, r->service.len ? r->service : r->stack,
+                                                r->references[i], mem);
+        uint32_t k = 0;
+
+        while (k < order->logins_n && !bytes_equal(names[k], name))
+            k++;
+        if (name.len && k == order->logins_n && !sealing_open(&values[k], c, t->state, name, mem))
+            names[order->logins_n++] = name;
+    }
+}
+
+static void begin(struct image_tags *all, struct context *c, struct turn *t,
+                  const struct incoming *in, const struct resolve_images *request)
+{
+    struct image_host hosts[RESOLVE_ORDER_HOSTS_MAX_ITEMS];
+    struct resolve_order order = {.request = *request, .hosts = hosts};
+    struct tag_request *r = mem_alloc(sizeof(*r));
+    struct buf encoded = {0};
+
+    *r = (struct tag_request){all->requests, ++c->transfers, waiter_of(in)};
+    all->requests = r;
+    all->count++;
+    order.hosts_n = image_catalog_others(c, hosts, RESOLVE_ORDER_HOSTS_MAX_ITEMS);
+    add_logins(&order, c, t, in);
+    resolve_order_encode(&encoded, &order);
+    effects_add(t->out, &(struct effect){.kind = EFFECT_IMAGES,
+                                         .images = {.number = r->number,
+                                                    .task = IMAGES_TASK_RESOLVE,
+                                                    .cluster = t->post->cluster,
+                                                    .order = buf_bytes(&encoded)}});
+    buf_deinit(&encoded);
+}
+
+static void answer_nothing(struct turn *t, const struct incoming *in)
+{
+    struct buf out = {0};
+
+    resolved_images_encode(&out, &(struct resolved_images){0});
+    reply_send(t, in, WIRE_RESOLVED_IMAGES, &out);
+    buf_deinit(&out);
+}
+
+void image_tags_resolve(struct image_tags *all, struct context *c, struct turn *t,
+                        const struct incoming *in)
+{
+    struct resolve_images request;
+    struct arena mem = {0};
+    struct wire_error err;
+
+    if (resolve_images_decode(&request, in->payload, &mem, &err) != 0)
+        reply_bad(t, in, &err);
+    else if (members_feature(c->catalog.members) < FEATURE_IMAGES)
+        turn_fail(t, in, FAIL_CODE_REJECTED,
+                  "some hosts run a version that cannot pin images: upgrade them first");
+    else if (!request.references_n)
+        answer_nothing(t, in);
+    else if (all->count >= IMAGE_TAGS_REQUESTS_MAX)
+        turn_fail(t, in, FAIL_CODE_BUSY, "this host is resolving too many images: try again");
+    else
+        begin(all, c, t, in, &request);
+    arena_deinit(&mem);
+}
+
+bool image_tags_answered(struct image_tags *all, struct turn *t, const struct event_data_moved *e)
+{
+    struct tag_request **at = &all->requests;
+
+    while (*at && (*at)->number != e->number)
+        at = &(*at)->next;
+    if (!*at)
+        return false;
+    if (e->why.len)
+        waiter_fail(&(*at)->client, t, FAIL_CODE_NOT_FOUND, e->why);
+    else
+        waiter_answer(&(*at)->client, t, WIRE_RESOLVED_IMAGES, e->result);
+    drop(all, at);
+    return true;
+}

@@ -1,0 +1,196 @@
+#include "core/control/storage/pushed_tags.h"
+
+#include "core/control/stacks/stack_rows.h"
+#include "core/wire/text.h"
+
+#include <string.h>
+
+static const uint8_t kind[] = {STACK_PUSHED_TAG};
+
+#define TAGS_FOREACH(row, state, prefix)                                                           \
+    for (const struct row *row = state_first(state, TABLE_ID_STACK, prefix); row;                  \
+         row = state_next(state, row, prefix))
+
+static bool read_tag(const struct state *state, struct bytes reference, struct image_facts *ret,
+                     struct arena *mem)
+{
+    struct stack_row row;
+
+    if (!reference.len || !stack_row_get(state, STACK_PUSHED_TAG, reference, &row, mem) ||
+        !row.images_n)
+        return false;
+    *ret = row.images[0];
+    return true;
+}
+
+bool pushed_tags_find(const struct state *state, struct image_owner owner, struct bytes name,
+                      struct image_facts *ret, struct arena *mem)
+{
+    struct image_owner cluster = {.kind = IMAGE_OWNER_CLUSTER};
+    bool found = read_tag(state, image_reference_pushed(owner, name, mem), ret, mem) ||
+                 read_tag(state, image_reference_pushed(cluster, name, mem), ret, mem);
+
+    if (!found)
+        *ret = (struct image_facts){0};
+    ret->reference = name;
+    return found;
+}
+
+void pushed_tags_pin(const struct state *state, struct service_spec *spec, struct arena *mem)
+{
+    struct container_spec *container = &spec->container;
+    struct image_facts image;
+
+    if (!container->image.len || container->digest.len ||
+        !pushed_tags_find(state, image_reference_owner_for(spec->stack.name, spec->name),
+                          container->image, &image, mem))
+        return;
+    container->image = image.pushed;
+    container->digest = image.digest;
+    image_reference_set_platforms(container, image.platforms, image.platforms_n, mem);
+}
+
+struct bytes pushed_tags_pinned(const struct image_facts *image, struct arena *mem)
+{
+    return image_reference_of(
+        &(struct container_spec){.image = image->pushed, .digest = image->digest}, mem);
+}
+
+/* Empty: the row cannot be read. */
+static struct bytes pinned_of(const struct row *row, struct arena *mem)
+{
+    struct stack_row tag;
+    struct wire_error err;
+
+    return stack_row_decode(&tag, row->value, mem, &err) == 0 && tag.images_n
+               ? pushed_tags_pinned(tag.images, mem)
+               : (struct bytes){0};
+}
+
+static struct bytes key_prefix(struct bytes reference, size_t len, struct arena *mem)
+{
+    return bytes_str(
+        arena_printf(mem, "%c%.*s", STACK_PUSHED_TAG, (int)len, (const char *)reference.data));
+}
+
+struct bytes pushed_tags_previous(const struct state *state, struct bytes reference,
+                                  struct arena *mem)
+{
+    struct image_facts image;
+    struct bytes ret = {0};
+    uint64_t newest = 0;
+    size_t len = reference.len;
+
+    if (read_tag(state, reference, &image, mem))
+        return pushed_tags_pinned(&image, mem);
+    while (len && reference.data[len - 1] != ':')
+        len--;
+    struct bytes prefix = key_prefix(reference, len, mem);
+
+    TAGS_FOREACH(row, state, prefix)
+    {
+        if (row->version.minor < newest)
+            continue;
+        newest = row->version.minor;
+        ret = pinned_of(row, mem);
+    }
+    return ret;
+}
+
+bool pushed_tags_have_room(const struct state *state, struct bytes reference)
+{
+    struct arena mem = {0};
+    struct image_facts image;
+    struct bytes name = image_reference_owner(reference).name;
+    const uint8_t *slash =
+        name.len ? name.data + name.len : memchr(reference.data, '/', reference.len);
+    struct bytes prefix =
+        key_prefix(reference, slash ? (size_t)(slash + 1 - reference.data) : 0, &mem);
+    uint32_t count = 0;
+
+    TAGS_FOREACH(row, state, prefix)
+    {
+        count++;
+    }
+    bool ret = count < PUSHED_TAGS_MAX || read_tag(state, reference, &image, &mem);
+
+    arena_deinit(&mem);
+    return ret;
+}
+
+bool pushed_tags_exist(const struct state *state)
+{
+    return state_first(state, TABLE_ID_STACK, bytes_of(kind, sizeof(kind))) != NULL;
+}
+
+bool pushed_tags_is_row(const struct row *row)
+{
+    return row->table == TABLE_ID_STACK && bytes_starts(row->key, bytes_of(kind, sizeof(kind)));
+}
+
+void pushed_tags_put(struct context *c, struct turn *t, const struct image_facts *image)
+{
+    struct stack_row row = {
+        .name = wire_text_clip(image_reference_owner(image->pushed).name, STACK_ROW_NAME_MAX),
+        .deployed_ms = t->wall_us / KITH_MS,
+        .images = image,
+        .images_n = 1};
+
+    stack_row_put(c, t, STACK_PUSHED_TAG, image->pushed, &row);
+}
+
+bool pushed_tags_delete(struct context *c, struct turn *t, struct bytes reference)
+{
+    struct arena mem = {0};
+    struct image_facts image;
+    bool found = read_tag(t->state, reference, &image, &mem);
+
+    stack_row_delete(c, t, STACK_PUSHED_TAG, reference);
+    arena_deinit(&mem);
+    return found;
+}
+
+static void list_versions(struct buf *found, const struct state *state, const struct ulid *service,
+                          struct arena *mem)
+{
+    struct bytes prefix = ulid_bytes(service);
+
+    for (const struct row *row = state_first(state, TABLE_ID_SPEC, prefix); row;
+         row = state_next(state, row, prefix)) {
+        struct arena scratch = {0};
+        struct spec_row version;
+        struct wire_error err;
+
+        if (spec_row_decode(&version, row->value, &scratch, &err) == 0 &&
+            image_reference_is_pushed(version.spec.container.image)) {
+            struct bytes reference = image_reference_of(&version.spec.container, mem);
+
+            buf_append(found, &reference, sizeof(reference));
+        }
+        arena_deinit(&scratch);
+    }
+}
+
+struct pushed_references pushed_tags_kept(const struct state *state, const struct ulid *services,
+                                          size_t count, struct arena *mem)
+{
+    struct bytes prefix = bytes_of(kind, sizeof(kind));
+    struct buf found = {0};
+
+    TAGS_FOREACH(row, state, prefix)
+    {
+        struct bytes reference = pinned_of(row, mem);
+
+        if (reference.len)
+            buf_append(&found, &reference, sizeof(reference));
+    }
+    for (size_t i = 0; i < count; i++)
+        list_versions(&found, state, &services[i], mem);
+    struct bytes *items = arena_alloc(mem, found.len + sizeof(*items));
+    struct pushed_references ret = {items, found.len / sizeof(*items)};
+
+    if (found.len)
+        memcpy(items, found.data, found.len);
+    buf_deinit(&found);
+    return ret;
+}

@@ -1,0 +1,283 @@
+#include "core/control/storage/snapshot_requests.h"
+
+#include "core/control/catalog/service_status.h"
+#include "core/control/catalog/snapshot_rows.h"
+#include "core/control/common/reply.h"
+#include "core/control/storage/snapshot_home.h"
+#include "core/wire/text.h"
+#include "lib/base/mem.h"
+
+struct snapshot_wait {
+    struct snapshot_wait *next;
+    struct snapshot_request request;
+    struct ulid node, volume;
+    struct waiter client;
+    kith_time since_us, send_us;
+};
+
+/* ---- the list ---- */
+
+static struct volume_snapshot_info describe(const struct catalog *c, const struct volume *v,
+                                            const struct snapshot_place *place, struct arena *mem)
+{
+    const struct volume_snapshot *s = place->snapshot;
+    const struct service *service = catalog_get(c, &s->service);
+    const char *why =
+        v && s->state == SNAPSHOT_STATE_READY ? snapshot_unavailable(c, v, place, mem) : NULL;
+    struct bytes *names = arena_array(mem, s->volumes_n + 1, sizeof(*names));
+    struct volume_snapshot_info info = {
+        .id = s->id,
+        .time_ms = s->time_ms,
+        .reason = s->reason,
+        .state = bytes_str(why ? "unavailable" : snapshot_state_name(s->state)),
+        .host = node_name(c, &place->node),
+        .volumes = names,
+        .service = service && service->known ? service->row.name : bytes_str(""),
+        .version = s->version,
+        .note =
+            why ? wire_text_make(mem, bytes_str(why), VOLUME_SNAPSHOT_INFO_NOTE_MAX) : s->error};
+
+    for (uint32_t k = 0; k < s->volumes_n; k++) {
+        const struct volume *member = volumes_get(&c->volumes, &s->volumes[k]);
+
+        if (member && member->state != VOLUME_STATE_REMOVING)
+            names[info.volumes_n++] = member->name;
+    }
+    return info;
+}
+
+/* NULL: the request has been answered. */
+static const struct volume *find_volume(const struct context *c, struct turn *t,
+                                        const struct incoming *in, struct bytes name)
+{
+    const struct volume *v = volumes_find(&c->catalog.volumes, name);
+
+    if (!v)
+        turn_fail(t, in, FAIL_CODE_NOT_FOUND, "there is no volume " BYTES_FMT, BYTES_ARG(name));
+    return v;
+}
+
+static void list(const struct context *c, struct turn *t, const struct incoming *in,
+                 const struct get_volume_snapshots *request, struct arena *mem)
+{
+    const struct volume *v = find_volume(c, t, in, request->volume);
+    const struct snapshot_place *all;
+    struct buf out = {0};
+
+    if (!v)
+        return;
+    uint32_t count = snapshots_of_volume(&all, t->state, &v->id, mem);
+    struct volume_snapshot_info *infos = arena_array(mem, count + 1, sizeof(*infos));
+    struct volume_snapshot_list answer = {.snapshots = infos};
+
+    for (uint32_t k = 0; k < count; k++) {
+        if (count - k <= VOLUME_SNAPSHOT_LIST_SNAPSHOTS_MAX_ITEMS)
+            infos[answer.snapshots_n++] = describe(&c->catalog, v, &all[k], mem);
+    }
+    volume_snapshot_list_encode(&out, &answer);
+    reply_send(t, in, WIRE_VOLUME_SNAPSHOT_LIST, &out);
+    buf_deinit(&out);
+}
+
+/* ---- a new request ---- */
+
+static const struct snapshot_place *locate(const struct turn *t, const struct volume *v,
+                                           const struct ulid *id, struct arena *mem)
+{
+    const struct snapshot_place *all;
+
+    for (uint32_t k = 0, n = snapshots_of_volume(&all, t->state, &v->id, mem); k < n; k++) {
+        if (ulid_equal(&all[k].snapshot->id, id))
+            return &all[k];
+    }
+    return NULL;
+}
+
+static void begin(struct snapshot_requests *all, const struct turn *t, const struct incoming *in,
+                  const struct change_volume_snapshot *change, const struct volume *v,
+                  const struct snapshot_place *place)
+{
+    struct snapshot_wait *wait = mem_alloc(sizeof(*wait));
+
+    *wait = (struct snapshot_wait){
+        .next = all->first,
+        .request = {.id = change->id,
+                    .action = change->action,
+                    .set = place ? place->set : v->pool.set,
+                    .snapshot = change->snapshot,
+                    .until_ms = (t->wall_us + SNAPSHOT_REQUEST_BEGIN) / KITH_MS},
+        .node = place ? place->node : v->home,
+        .volume = v->id,
+        .client = waiter_of(in),
+        .since_us = t->now_us};
+    all->first = wait;
+    all->count++;
+}
+
+static void change(struct snapshot_requests *all, const struct context *c, struct turn *t,
+                   const struct incoming *in, struct change_volume_snapshot *request,
+                   struct arena *mem)
+{
+    const struct volume *v = find_volume(c, t, in, request->volume);
+
+    if (!v)
+        return;
+    if (ulid_is_zero(&request->id))
+        request->id = turn_ulid(t);
+    bool creates = request->action == SNAPSHOT_ACTION_CREATE;
+    bool removes = request->action == SNAPSHOT_ACTION_REMOVE;
+    const struct snapshot_place *named = creates ? NULL : locate(t, v, &request->snapshot, mem);
+    const struct snapshot_place *place = removes ? named : locate(t, v, &request->id, mem);
+    const char *why = place ? NULL
+                            : snapshot_obstacle(&c->catalog, t->state, v,
+                                                creates ? NULL : &request->snapshot, mem);
+
+    if (!creates && !named && !place)
+        turn_fail(t, in, FAIL_CODE_NOT_FOUND,
+                  BYTES_FMT " has no snapshot %s: `kith volume snapshots` lists them",
+                  BYTES_ARG(v->name), ulid_text(&request->snapshot).s);
+    else if (why)
+        turn_fail(t, in, FAIL_CODE_REJECTED, "%s", why);
+    else if (all->count >= SNAPSHOT_REQUESTS_MAX)
+        turn_fail(t, in, FAIL_CODE_BUSY, "too many requests about snapshots are under way");
+    else
+        begin(all, t, in, request, v, place);
+}
+
+void snapshot_requests_receive(struct snapshot_requests *all, struct tasks *tasks,
+                               struct context *c, struct turn *t, const struct incoming *in)
+{
+    struct change_volume_snapshot wanted;
+    struct get_volume_snapshots question;
+    struct snapshot_request request;
+    struct arena mem = {0};
+    struct wire_error err;
+
+    if (in->envelope->kind == WIRE_SNAPSHOT_REQUEST) {
+        if (snapshot_request_decode(&request, in->payload, &mem, &err) == 0)
+            snapshot_home_take(tasks, c, t, &request);
+    } else if (in->envelope->kind == WIRE_GET_VOLUME_SNAPSHOTS) {
+        if (get_volume_snapshots_decode(&question, in->payload, &mem, &err) == 0)
+            list(c, t, in, &question, &mem);
+        else
+            reply_bad(t, in, &err);
+    } else if (change_volume_snapshot_decode(&wanted, in->payload, &mem, &err) == 0) {
+        change(all, c, t, in, &wanted, &mem);
+        c->dirty = true;
+    } else {
+        reply_bad(t, in, &err);
+    }
+    arena_deinit(&mem);
+}
+
+/* ---- waiting for the result ---- */
+
+static void send_request(struct volume_work *w, struct snapshot_wait *wait)
+{
+    struct context *c = w->context;
+    struct buf encoded = {0};
+
+    if (!volume_work_is_due(w, wait->send_us))
+        return;
+    wait->send_us = w->turn->now_us + SNAPSHOT_REQUEST_RETRY;
+    (void)volume_work_is_due(w, wait->send_us);
+    if (ulid_equal(&wait->node, &c->self)) {
+        snapshot_home_take(w->tasks, c, w->turn, &wait->request);
+        return;
+    }
+    snapshot_request_encode(&encoded, &wait->request);
+    post_send(w->turn->post, w->turn->out,
+              member_uri(members_get(c->catalog.members, &wait->node), ADDR_ROLE_BULK),
+              WIRE_SNAPSHOT_REQUEST, buf_bytes(&encoded), /* correlation= */ 0);
+    buf_deinit(&encoded);
+}
+
+static void answer(struct volume_work *w, const struct snapshot_wait *wait,
+                   const struct volume_snapshot *s)
+{
+    const struct catalog *c = &w->context->catalog;
+    struct snapshot_place place = {wait->node, wait->request.set, s};
+    struct volume_snapshot_info info =
+        describe(c, volumes_get(&c->volumes, &wait->volume), &place, &w->draft.mem);
+    struct buf out = {0};
+
+    volume_snapshot_list_encode(
+        &out, &(struct volume_snapshot_list){.snapshots = &info, .snapshots_n = 1});
+    waiter_answer_stored(&wait->client, w->turn, WIRE_VOLUME_SNAPSHOT_LIST, buf_bytes(&out));
+    buf_deinit(&out);
+}
+
+/* NULL: it goes on waiting. */
+static const char *why_give_up(struct volume_work *w, const struct snapshot_wait *wait, bool begun)
+{
+    const struct catalog *c = &w->context->catalog;
+    const char *what;
+
+    if (!node_lives(c, &wait->node))
+        what = "is down";
+    else if (!begun && volume_work_is_due(w, wait->since_us + SNAPSHOT_REQUEST_BEGIN))
+        what = "has not begun in time";
+    else if (volume_work_is_due(w, wait->since_us + SNAPSHOT_REQUEST_END))
+        what = "has not finished yet";
+    else
+        return NULL;
+    return arena_printf(&w->draft.mem,
+                        BYTES_FMT
+                        " %s; `kith volume snapshots` shows whether the change takes effect",
+                        BYTES_ARG(node_called(c, &wait->node)), what);
+}
+
+/* False: it has been answered. */
+static bool advance(struct volume_work *w, struct snapshot_wait *wait)
+{
+    const struct snapshot_request *request = &wait->request;
+    bool removes = request->action == SNAPSHOT_ACTION_REMOVE;
+    struct snapshot_row row;
+
+    (void)snapshot_row_of(&row, w->turn->state, &wait->node, &request->set, &w->draft.mem);
+
+    const struct volume_snapshot *s =
+        snapshot_find(&row, removes ? &request->snapshot : &request->id);
+    bool begun = s && (!removes || s->state == SNAPSHOT_STATE_REMOVING);
+    const char *why;
+
+    if (removes && !s) {
+        waiter_done(&wait->client, w->turn, bytes_str("the snapshot is removed"));
+    } else if (!removes && s && s->error.len) {
+        waiter_fail(&wait->client, w->turn, FAIL_CODE_REJECTED, s->error);
+    } else if (!removes && s && s->state != SNAPSHOT_STATE_CREATING) {
+        answer(w, wait, s);
+    } else if ((why = why_give_up(w, wait, begun)) != NULL) {
+        waiter_fail(&wait->client, w->turn, FAIL_CODE_NOT_READY, bytes_str(why));
+    } else {
+        if (!begun)
+            send_request(w, wait);
+        return true;
+    }
+    return false;
+}
+
+static void drop(struct snapshot_requests *all, struct snapshot_wait **at)
+{
+    struct snapshot_wait *wait = *at;
+
+    *at = wait->next;
+    all->count--;
+    mem_free(wait);
+}
+
+void snapshot_requests_deinit(struct snapshot_requests *all)
+{
+    while (all->first)
+        drop(all, &all->first);
+}
+
+void snapshot_requests_settle(struct snapshot_requests *all, struct volume_work *w)
+{
+    for (struct snapshot_wait **at = &all->first; *at;) {
+        if (advance(w, *at))
+            at = &(*at)->next;
+        else
+            drop(all, at);
+    }
+}

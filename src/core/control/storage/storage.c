@@ -1,0 +1,114 @@
+#include "core/control/storage/storage.h"
+
+#include "core/control/catalog/service_status.h"
+#include "core/control/storage/copy_convert.h"
+#include "core/control/storage/copy_home.h"
+#include "core/control/storage/copy_pause.h"
+#include "core/control/storage/copy_standby.h"
+#include "core/control/storage/directory_volumes.h"
+#include "core/control/storage/snapshot_home.h"
+#include "core/control/storage/volume_home.h"
+#include "core/control/storage/volume_move.h"
+#include "core/state/journal.h"
+
+void storage_deinit(struct storage *s)
+{
+    backup_runs_deinit(&s->backups);
+    blobs_deinit(&s->blobs);
+    image_copies_deinit(&s->images);
+    image_pushes_deinit(&s->pushes);
+    image_tags_deinit(&s->tags);
+    snapshot_requests_deinit(&s->snapshots);
+    tasks_deinit(&s->tasks);
+    volume_requests_deinit(&s->requests);
+}
+
+static void report(const struct context *c, struct turn *t, const struct volume *v,
+                   const struct volume *before)
+{
+    if (before && before->state == v->state && ulid_equal(&before->home, &v->home) &&
+        bytes_equal(before->note, v->note))
+        return;
+    journal_add(t->journal, t->wall_us / KITH_MS, "volume", v->name,
+                "%s on " BYTES_FMT "%s" BYTES_FMT, volume_state_name(v->state),
+                BYTES_ARG(node_called(&c->catalog, &v->home)), v->note.len ? ": " : "",
+                BYTES_ARG(v->note));
+}
+
+void storage_load(struct context *c, struct turn *t)
+{
+    struct volumes *all = &c->catalog.volumes, next = {0};
+    struct service *s;
+
+    if (!volumes_load(&next, t->state))
+        return;
+    for (uint32_t k = 0; c->awake && k < next.count; k++)
+        report(c, t, &next.items[k], volumes_get(all, &next.items[k].id));
+    volumes_deinit(all);
+    *all = next;
+    SERVICES_FOREACH(s, &c->catalog)
+    {
+        if (s->known && spec_uses_volumes(all, service_spec(&c->catalog, s)))
+            catalog_touch(&c->catalog, s);
+    }
+    c->dirty = true;
+}
+
+void storage_row(struct storage *s, struct context *c, struct turn *t, const struct row *row)
+{
+    image_copies_row(&s->images, c, t, row);
+    if (row->table == TABLE_ID_DECISION && bytes_equal_str(row->key, VOLUMES_KEY))
+        storage_load(c, t);
+    if (row->table == TABLE_ID_BACKUP && row->key.data[0] == BACKUP_REQUEST)
+        s->backups.due = c->dirty = true;
+    if (row->table == TABLE_ID_COPY || row->table == TABLE_ID_SNAPSHOT)
+        c->dirty = true;
+    if (row->table == TABLE_ID_MEMBER || row->table == TABLE_ID_VERDICT)
+        s->blobs.counted = false;
+    if (row->table == TABLE_ID_STORED && row->key.len > 2 * sizeof(struct ulid)) {
+        s->blobs.counted = false;
+        c->dirty = true;
+    }
+}
+
+void storage_answered(struct storage *s, struct context *c, struct turn *t,
+                      const struct event_data_moved *e)
+{
+    if (image_pushes_answered(&s->pushes, c, t, e) || backup_runs_answered(&s->backups, e) ||
+        copy_pause_answered(&s->tasks, t, e))
+        return;
+    image_copies_answered(&s->images, c, t, e);
+    if (!tasks_answered(&s->tasks, t, e) && !image_tags_answered(&s->tags, t, e))
+        (void)blobs_answered(&s->blobs, c, t, e);
+}
+
+void storage_settle(struct storage *s, struct key_store *store, struct place *place,
+                    struct locals *locals, struct context *c, struct turn *t)
+{
+    struct volume_work w = {.context = c,
+                            .turn = t,
+                            .place = place,
+                            .locals = locals,
+                            .blobs = &s->blobs,
+                            .tasks = &s->tasks,
+                            .store = store,
+                            .lease = &s->lease,
+                            .draft.base = &c->catalog.volumes,
+                            .at_us = KITH_NEVER};
+
+    volume_requests_settle(&s->requests, &w);
+    volume_move_settle(&w);
+    copy_standby_settle(&w);
+    copy_convert_settle(&w);
+    s->sends_final = copy_home_settle(&w);
+    snapshot_home_settle(&w, locals);
+    snapshot_requests_settle(&s->snapshots, &w);
+    directory_volumes_settle(&w);
+    volume_home_settle(&w);
+    copy_pause_settle(&w, locals);
+    tasks_sweep(&s->tasks);
+    backup_runs_settle(&s->backups, locals, c, t);
+    s->at_us = kith_time_min(w.at_us, volume_draft_propose(&w.draft, &s->proposals, store, c, t));
+    s->at_us = kith_time_min(s->at_us, blobs_settle(&s->blobs, c, t));
+    s->at_us = kith_time_min(s->at_us, image_copies_settle(&s->images, locals, c, t));
+}

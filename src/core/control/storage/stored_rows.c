@@ -1,0 +1,50 @@
+#include "core/control/storage/stored_rows.h"
+
+#include "core/control/host/mounting.h"
+
+bool stored_rows_read(const struct turn *t, const struct ulid *node, struct bytes what,
+                      struct stored_row *ret)
+{
+    struct arena mem = {0};
+    struct wire_error err;
+    const struct row *row =
+        state_get(t->state, TABLE_ID_STORED, mounting_stored_key(node, what, &mem));
+    bool found = row && stored_row_decode(ret, row->value, &mem, &err) == 0;
+
+    arena_deinit(&mem);
+    return found;
+}
+
+void stored_rows_write(struct context *c, struct turn *t, struct bytes what,
+                       const struct stored_row *row)
+{
+    struct arena mem = {0};
+    struct buf value = {0};
+    struct bytes key = mounting_stored_key(&c->self, what, &mem);
+
+    if (row) {
+        stored_row_encode(&value, row);
+        (void)context_put(c, t, TABLE_ID_STORED, key, buf_bytes(&value), /* major= */ 0);
+    } else {
+        (void)context_delete(c, t, TABLE_ID_STORED, key, /* major= */ 0);
+    }
+    buf_deinit(&value);
+    arena_deinit(&mem);
+}
+
+uint64_t stored_rows_transfer(struct context *c, struct turn *t, const char *service,
+                              struct effect_move_data pass)
+{
+    const struct member *from = members_get(c->catalog.members, &pass.from);
+
+    pass.number = ++c->transfers;
+    pass.service = bytes_str(service);
+    pass.user = bytes_str("root");
+    pass.uri = from ? member_uri(from, ADDR_ROLE_BULK) : (struct bytes){0};
+    pass.cluster = t->post->cluster;
+    pass.numeric_ids = true;
+    effects_add(t->out, &(struct effect){.kind = EFFECT_MOVE_DATA,
+                                         .wait = state_unstored(t->state),
+                                         .move_data = pass});
+    return pass.number;
+}

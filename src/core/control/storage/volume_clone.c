@@ -1,0 +1,84 @@
+#include "core/control/storage/volume_clone.h"
+
+#include "core/control/catalog/snapshot_rows.h"
+#include "core/control/host/fencing.h"
+#include "core/control/storage/copy_work.h"
+#include "core/control/storage/snapshot_home.h"
+
+static void choose_set(struct volume_work *w, struct volume *next)
+{
+    const struct volume *v;
+
+    next->next_set = next->next_generation = next->id;
+    VOLUMES_FOREACH (v, w) {
+        if (volume_is_pooled(v) && v->state == VOLUME_STATE_READY && next->stack.len &&
+            bytes_equal(v->stack, next->stack) && ulid_equal(&v->home, &next->home) &&
+            ulid_equal(&v->origin.snapshot, &next->origin.snapshot)) {
+            next->next_set = v->pool.set;
+            next->next_generation = v->pool.generation;
+        }
+    }
+}
+
+const char *volume_clone_plan(struct volume_work *w, const struct change_volume *change,
+                              struct volume *next)
+{
+    const struct volume *source = volumes_find(w->draft.base, change->from);
+
+    if (!source)
+        return arena_printf(&w->draft.mem, "there is no volume " BYTES_FMT,
+                            BYTES_ARG(change->from));
+    if (change->seed.len || change->host.len)
+        return "a clone has no seed, and is created on the host of its source";
+    const char *why = snapshot_obstacle(&w->context->catalog, w->turn->state, source,
+                                        &change->snapshot, &w->draft.mem);
+
+    next->home = source->home;
+    next->origin = (struct volume_origin){source->pool.set, change->snapshot, source->id};
+    if (change->pooled && w->draft.base->pooled < COPIES_VOLUMES_MAX)
+        choose_set(w, next);
+    return why;
+}
+
+static void arrive(struct volume_work *w, const struct volume *v, const struct volume *sibling)
+{
+    struct volume *next = volume_draft_edit(&w->draft, v);
+
+    next->pool = (struct volume_pool){.set = v->next_set, .generation = v->next_generation};
+    if (sibling)
+        next->pool = sibling->pool;
+    next->state = VOLUME_STATE_READY;
+    next->next_set = next->next_generation = (struct ulid){0};
+    next->note = (struct bytes){0};
+    volume_draft_close(&w->draft);
+}
+
+static void copy(struct volume_work *w, struct task *task, const struct volume *v)
+{
+    /* The row makes this host clean up if the set never comes to exist. */
+    if (!ulid_is_zero(&v->next_set)) {
+        struct copy_row row = copy_work_row(w, &w->context->self, &v->next_set);
+
+        copy_work_write(w, &v->next_set, &row);
+    }
+    snapshot_home_run(w, task, &v->id,
+                      &(struct snapshot_order){.set = v->next_set,
+                                               .generation = v->next_generation,
+                                               .origin = v->origin,
+                                               .clone = v->id});
+}
+
+void volume_clone_create(struct volume_work *w, const struct volume *v)
+{
+    struct task *task = tasks_get(w->tasks, w->turn, TASK_CREATE, &v->id, &v->origin.snapshot);
+    const struct volume *sibling = copy_set_first(w->draft.base, &v->next_set);
+
+    if (sibling && !ulid_equal(&sibling->pool.generation, &v->next_generation))
+        volume_work_note(w, v, "the volumes that it is tied to have moved meanwhile");
+    else if (task->state == TASK_DONE && !w->draft.items) /* else a sibling's pool may change */
+        arrive(w, v, sibling);
+    else if (copy_work_may_try(w, task) && (!sibling || fencing_is_open(w->context, sibling)))
+        copy(w, task, v);
+    else if (task->state == TASK_FAILED)
+        volume_work_note(w, v, "%s", buf_cstr(&task->why));
+}

@@ -1,0 +1,261 @@
+#include "core/control/storage/volume_home.h"
+
+#include "core/control/catalog/service_status.h"
+#include "core/control/host/fencing.h"
+#include "core/control/host/mounting.h"
+#include "core/control/stacks/stack_rows.h"
+#include "core/control/storage/blobs.h"
+#include "core/control/storage/copy_work.h"
+#include "core/control/storage/stored_rows.h"
+#include "core/control/storage/volume_clone.h"
+
+static const struct ulid no_move;
+
+/* ---- the first claim ---- */
+
+static void add_missing(struct volume_work *w, const struct service_spec *spec,
+                        const struct ulid *home)
+{
+    VOLUME_MOUNTS_FOREACH (m, spec) {
+        if (m->must_exist || volumes_find(w->draft.base, m->volume))
+            continue;
+        (void)volume_draft_add(
+            &w->draft,
+            &(struct volume){.id = turn_ulid(w->turn),
+                             .name = m->volume,
+                             .stack = spec->stack.name,
+                             .service = spec->stack.name.len ? bytes_str("") : spec->name,
+                             .home = *home,
+                             .seed = m->seed});
+    }
+}
+
+/* False: no volume can be added to the group now. */
+static bool find_home(struct volume_work *w, const struct volume_group *group, struct ulid *ret)
+{
+    const struct ulid *self = &w->context->self;
+
+    for (uint32_t k = 0; k < group->names_n; k++) {
+        const struct volume *v = volumes_find(w->draft.base, group->names[k]);
+
+        if (v) {
+            *ret = v->home;
+            return !volume_is_moving(v);
+        }
+    }
+    if (!volume_work_misfit(w, group, self) || !volume_work_choose(w, group, self, ret))
+        *ret = *self;
+    return true;
+}
+
+static void claim(struct volume_work *w, const struct service_spec *spec)
+{
+    const struct catalog *c = &w->context->catalog;
+    const struct mount_spec *missing = volumes_next_mount(spec, NULL);
+    struct ulid home;
+
+    while (missing && (missing->must_exist || volumes_find(w->draft.base, missing->volume)))
+        missing = volumes_next_mount(spec, missing);
+    if (!missing)
+        return;
+    struct volume_group group = volumes_group(c, missing->volume, &w->draft.mem);
+
+    if (!find_home(w, &group, &home))
+        return;
+    for (uint32_t k = 0; k < group.services_n; k++)
+        add_missing(w, service_spec(c, group.services[k]), &home);
+    add_missing(w, spec, &home);
+    volume_draft_close(&w->draft);
+}
+
+static void prepare(struct volume_work *w, const struct service_spec *spec)
+{
+    (void)blobs_want_all(w->blobs, w->context, w->turn, spec);
+    claim(w, spec);
+}
+
+/* Also for the version that is to replace a running instance, which is not stopped until that one can start. */
+static void prepare_instances(struct volume_work *w)
+{
+    const struct catalog *c = &w->context->catalog;
+    struct local *i;
+
+    TREE_FOREACH_FROM(i, local_tree, locals_first(w->locals))
+    {
+        bool waits = i->phase == PHASE_IDLE && i->state == INSTANCE_STATE_PENDING;
+        const struct service *s = catalog_get(c, &i->service);
+
+        if (!s || !service_active(c, s) || (!waits && i->phase != PHASE_UP))
+            continue;
+        if (!ulid_equal(&i->spec_id, &s->row.spec))
+            prepare(w, service_spec(c, s));
+        if (waits)
+            prepare(w, i->spec);
+    }
+}
+
+/* ---- its directory ---- */
+
+static void create(struct volume_work *w, const struct volume *v)
+{
+    struct task *task = tasks_get(w->tasks, w->turn, TASK_CREATE, &v->id, &no_move);
+
+    if (task->state == TASK_DONE) {
+        struct volume *next = volume_draft_edit(&w->draft, v);
+
+        next->state = VOLUME_STATE_READY;
+        next->note = (struct bytes){0};
+        return;
+    }
+    if (v->seed.len && !blobs_want(w->blobs, w->context, w->turn, v->seed, /* transient= */ true)) {
+        if (volume_work_is_due(w, task->at_us + VOLUME_CREATE_RETRY) &&
+            !blobs_copies(w->context, w->turn, v->seed).copies)
+            volume_work_note(
+                w, v, "no live host has the files that it starts with: deploy or import again");
+        return;
+    }
+    if (task->state == TASK_FAILED)
+        volume_work_note(w, v, "%s", buf_cstr(&task->why));
+    if (task->state == TASK_NEW ||
+        (task->state == TASK_FAILED && volume_work_is_due(w, task->at_us + VOLUME_CREATE_RETRY)))
+        volume_work_transfer(w, task, v, DATA_PASS_CREATE);
+}
+
+static void fail_sync(struct volume_work *w, const struct volume *v, const char *why)
+{
+    volume_draft_edit(&w->draft, v)->incoming = (struct bytes){0};
+    volume_work_note(w, v, "the sync has failed: %s", why);
+}
+
+/* A sync that fails is not repeated, because the services go on writing to the volume. */
+static void sync_files(struct volume_work *w, const struct volume *v)
+{
+    struct task *task = tasks_get(w->tasks, w->turn, TASK_SYNC, &v->id, &v->sync);
+    struct volume synced = *v;
+
+    synced.seed = v->incoming;
+    if (task->state == TASK_RUNNING)
+        return;
+    if (task->state == TASK_DONE) {
+        struct volume *next = volume_draft_edit(&w->draft, v);
+
+        next->seed = v->incoming;
+        next->incoming = (struct bytes){0};
+        return;
+    }
+    if (task->state == TASK_FAILED)
+        fail_sync(w, v, buf_cstr(&task->why));
+    else if (blobs_want(w->blobs, w->context, w->turn, v->incoming, /* transient= */ true))
+        volume_work_transfer(w, task, &synced, DATA_PASS_SYNC);
+    else if (volume_work_is_due(w, task->at_us + VOLUME_CREATE_RETRY) &&
+             !blobs_copies(w->context, w->turn, v->incoming).copies)
+        fail_sync(w, v, "no live host has the files");
+}
+
+static void measure(struct volume_work *w, const struct volume *v)
+{
+    struct task *task = tasks_get(w->tasks, w->turn, TASK_MEASURE, &v->id, &no_move);
+    kith_time pause_us = task->rounds && task->rounds < 8
+                             ? VOLUME_MEASURE_FIRST << (task->rounds - 1)
+                             : VOLUME_MEASURE_MAX;
+
+    if (task->state == TASK_NEW ||
+        (task->state == TASK_DONE && volume_work_is_due(w, task->at_us + pause_us))) {
+        task_run(task, /* number= */ 0);
+        effects_add(
+            w->turn->out,
+            &(struct effect){
+                .kind = EFFECT_SIZE,
+                .size = {.id = v->id,
+                         .directory = volume_is_directory(v->name) ? v->name : bytes_str("")}});
+    }
+}
+
+void volume_home_sized(struct tasks *tasks, struct context *c, struct turn *t,
+                       const struct event_sized *e)
+{
+    const struct volume *v = volumes_get(&c->catalog.volumes, &e->instance);
+    struct stored_row row;
+
+    if (v && v->state == VOLUME_STATE_READY && ulid_equal(&v->home, &c->self)) {
+        task_end(tasks_get(tasks, t, TASK_MEASURE, &v->id, &no_move), t, e->bytes,
+                 (struct bytes){0});
+        if (!stored_rows_read(t, &c->self, ulid_bytes(&v->id), &row))
+            row = (struct stored_row){0};
+        stored_rows_write(c, t, ulid_bytes(&v->id),
+                          &(struct stored_row){.bytes = e->bytes, .abandoned = row.abandoned});
+    }
+}
+
+/* Returns whether nothing of it is left in the pool. */
+static bool purge(struct volume_work *w, const struct volume *v)
+{
+    if (v->state != VOLUME_STATE_REMOVING ||
+        !state_first(w->turn->state, TABLE_ID_COPY, ulid_bytes(&w->context->self)))
+        return true;
+    struct task *task = tasks_get(w->tasks, w->turn, TASK_PURGE, &v->id, &no_move);
+
+    if (task->state == TASK_FAILED)
+        volume_work_note(w, v, "%s", buf_cstr(&task->why));
+    if (copy_work_may_try(w, task))
+        copy_work_run(w, task, &(struct pool_order){.task = POOL_TASK_REMOVE, .volume = v->id},
+                      /* from= */ NULL);
+    return task->state == TASK_DONE;
+}
+
+/* Both the directory and what a move or a creation had gathered beside it. */
+static void delete_copy(struct volume_work *w, const struct volume *v)
+{
+    if (v->state == VOLUME_STATE_REMOVING && ulid_equal(&v->home, &w->context->self) &&
+        mounting_is_used(w->locals, v->name))
+        return;
+    if (!purge(w, v))
+        return;
+    struct task *task = tasks_get(w->tasks, w->turn, TASK_REMOVE, &v->id, &v->move);
+
+    if (task->state == TASK_NEW) {
+        stored_rows_write(w->context, w->turn, ulid_bytes(&v->id), /* row= */ NULL);
+        volume_work_transfer(w, task, v, DATA_PASS_GIVE_UP);
+        volume_work_transfer(w, task, v, DATA_PASS_REMOVE);
+    } else if (task->state != TASK_RUNNING) {
+        volume_draft_set_leftover(&w->draft, volume_draft_edit(&w->draft, v), &w->context->self,
+                                  /* on= */ false);
+    }
+}
+
+/* One that was created by hand belongs to the first stack that declares it. */
+static void adopt(struct volume_work *w, const struct volume *v)
+{
+    if (v->stack.len || v->service.len)
+        return;
+    struct bytes owner = stack_owner(w->turn->state, STACK_VOLUME, v->name, &w->draft.mem);
+
+    if (owner.len)
+        volume_draft_edit(&w->draft, v)->stack = owner;
+}
+
+void volume_home_settle(struct volume_work *w)
+{
+    const struct ulid *self = &w->context->self;
+    const struct volume *v;
+
+    VOLUMES_FOREACH (v, w) {
+        if (ulid_equal(&v->home, self) && v->state != VOLUME_STATE_REMOVING)
+            adopt(w, v);
+        if (volume_is_left_on(v, self))
+            delete_copy(w, v);
+        else if (!fencing_is_open(w->context, v) ||
+                 (v->state == VOLUME_STATE_CREATING && volume_is_directory(v->name)))
+            continue;
+        else if (ulid_equal(&v->home, self) && v->state == VOLUME_STATE_CREATING &&
+                 !ulid_is_zero(&v->origin.snapshot))
+            volume_clone_create(w, v);
+        else if (ulid_equal(&v->home, self) && v->state == VOLUME_STATE_CREATING)
+            create(w, v);
+        else if (ulid_equal(&v->home, self) && v->state == VOLUME_STATE_READY && v->incoming.len)
+            sync_files(w, v);
+        else if (ulid_equal(&v->home, self) && v->state == VOLUME_STATE_READY)
+            measure(w, v);
+    }
+    prepare_instances(w);
+}

@@ -1,0 +1,158 @@
+#include "core/control/storage/volume_list.h"
+
+#include "core/control/catalog/copy_status.h"
+#include "core/control/catalog/service_status.h"
+#include "core/control/common/reply.h"
+#include "core/control/storage/backup_list.h"
+#include "core/control/storage/stored_rows.h"
+
+#include <stdlib.h>
+
+static int compare_names(const void *a, const void *b)
+{
+    const struct volume_info *x = a, *y = b;
+    int order = bytes_compare(x->name, y->name);
+
+    return order ? order : ulid_compare(&x->id, &y->id);
+}
+
+static struct volume_info describe(const struct context *c, const struct turn *t,
+                                   const struct volume *v)
+{
+    const struct member *home = members_get(c->catalog.members, &v->home);
+    struct stored_row size;
+
+    return (struct volume_info){
+        .id = v->id,
+        .name = v->name,
+        .stack = v->stack,
+        .state = v->state,
+        .host = node_name(&c->catalog, &v->home),
+        .home = v->home,
+        .seed = v->seed,
+        .syncing = v->incoming.len > 0,
+        .host_state = home ? home->state : MEMBER_STATE_UNKNOWN,
+        .target = ulid_is_zero(&v->target) ? bytes_str("") : node_name(&c->catalog, &v->target),
+        .bytes = stored_rows_read(t, &v->home, ulid_bytes(&v->id), &size) ? size.bytes : 0,
+        .note = v->note,
+        .owner = v->service};
+}
+
+static void add_users(const struct catalog *c, struct volume_info *info,
+                      const struct service *const *users, uint32_t users_n, struct arena *mem)
+{
+    struct bytes *names = arena_array(mem, users_n + 1, sizeof(*names));
+
+    info->services = names;
+    for (uint32_t k = 0; k < users_n && info->services_n < VOLUME_INFO_SERVICES_MAX_ITEMS; k++) {
+        if (info->state != VOLUME_STATE_REMOVING &&
+            spec_mounts_volume(service_spec(c, users[k]), info->name))
+            names[info->services_n++] = users[k]->row.name;
+    }
+}
+
+static uint32_t copies_wanted(const struct catalog *c, const struct volume *v,
+                              const struct service *const *users, uint32_t users_n)
+{
+    uint32_t most = 0;
+
+    for (uint32_t k = 0; c->copied && v->state != VOLUME_STATE_REMOVING && k < users_n; k++) {
+        const struct service_spec *spec = users[k]->copied ? service_spec(c, users[k]) : NULL;
+
+        if (spec && spec->copies->count > most && spec_mounts_volume(spec, v->name))
+            most = spec->copies->count;
+    }
+    return most;
+}
+
+static const struct service **list_users(const struct catalog *c, uint32_t *ret_n,
+                                         struct arena *mem)
+{
+    const struct service *s,
+        **users = arena_array(mem, c->known + 1, sizeof(const struct service *));
+
+    *ret_n = 0;
+    SERVICES_FOREACH(s, c)
+    {
+        if (c->volumes.count && service_kept(c, s) &&
+            spec_uses_volumes(&c->volumes, service_spec(c, s)))
+            users[(*ret_n)++] = s;
+    }
+    return users;
+}
+
+uint32_t volume_list_metrics(struct volume_metrics **ret, const struct context *c,
+                             const struct turn *t, struct arena *mem)
+{
+    const struct volumes *all = &c->catalog.volumes;
+    uint32_t n = 0, users_n = 0;
+    const struct service **users =
+        c->catalog.copied ? list_users(&c->catalog, &users_n, mem) : NULL;
+
+    *ret = arena_array(mem, all->count + 1, sizeof(**ret));
+    for (uint32_t k = 0; k < all->count; k++) {
+        const struct volume *v = &all->items[k];
+
+        if (v->state == VOLUME_STATE_REMOVING || volumes_find(all, v->name) != v)
+            continue;
+        struct volume_info info = describe(c, t, v);
+
+        copy_status_describe(&info, &c->catalog, t, v,
+                             copies_wanted(&c->catalog, v, users, users_n), mem);
+        (*ret)[n++] = (struct volume_metrics){.name = v->name,
+                                              .stack = v->stack,
+                                              .owner = v->service,
+                                              .bytes = info.bytes,
+                                              .available = ulid_is_zero(&v->home) ||
+                                                           node_lives(&c->catalog, &v->home) ||
+                                                           node_restarts(&c->catalog, &v->home),
+                                              .copies_wanted = info.copies_wanted,
+                                              .copies = info.copies,
+                                              .copies_n = info.copies_n};
+    }
+    return n;
+}
+
+static void answer(const struct context *c, struct turn *t, const struct incoming *in,
+                   const struct get_volumes *request, struct arena *mem)
+{
+    const struct volumes *all = &c->catalog.volumes;
+    const struct volume *named = volumes_find(all, request->name);
+    struct volume_info *infos = arena_array(mem, all->count + 1, sizeof(*infos));
+    uint32_t count = 0, users_n;
+    const struct service **users = list_users(&c->catalog, &users_n, mem);
+    struct buf out = {0};
+
+    for (uint32_t k = 0; k < all->count; k++) {
+        if ((request->stack.len && !bytes_equal(request->stack, all->items[k].stack)) ||
+            (request->name.len && &all->items[k] != named))
+            continue;
+        infos[count] = describe(c, t, &all->items[k]);
+        for (uint32_t u = 0; u < users_n; u++) {
+            int64_t saved_ms = backup_list_saved_ms(t, users[u], &all->items[k]);
+
+            if (saved_ms > infos[count].backup_ms)
+                infos[count].backup_ms = saved_ms;
+        }
+        copy_status_describe(&infos[count], &c->catalog, t, &all->items[k],
+                             copies_wanted(&c->catalog, &all->items[k], users, users_n), mem);
+        add_users(&c->catalog, &infos[count++], users, users_n, mem);
+    }
+    qsort(infos, count, sizeof(*infos), compare_names);
+    volume_list_encode(&out, &(struct volume_list){.volumes = infos, .volumes_n = count});
+    reply_send(t, in, WIRE_VOLUME_LIST, &out);
+    buf_deinit(&out);
+}
+
+void volume_list_answer(const struct context *c, struct turn *t, const struct incoming *in)
+{
+    struct get_volumes request;
+    struct arena mem = {0};
+    struct wire_error err;
+
+    if (get_volumes_decode(&request, in->payload, &mem, &err) != 0)
+        reply_bad(t, in, &err);
+    else
+        answer(c, t, in, &request, &mem);
+    arena_deinit(&mem);
+}

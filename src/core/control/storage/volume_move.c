@@ -1,0 +1,491 @@
+#include "core/control/storage/volume_move.h"
+
+#include "core/control/catalog/copy_status.h"
+#include "core/control/catalog/service_status.h"
+#include "core/control/host/arrival.h"
+#include "core/control/host/handing.h"
+#include "core/control/host/mounting.h"
+#include "core/control/host/preflight.h"
+#include "core/control/placement/hold.h"
+#include "core/control/storage/blobs.h"
+#include "core/control/storage/copy_home.h"
+#include "core/control/storage/copy_standby.h"
+#include "core/control/storage/copy_work.h"
+#include "core/control/storage/stored_rows.h"
+
+/* The beginnings of the notes after which a drain waits before it tries again. */
+#define CANCELLED "the move to "
+#define DRAINED   "its host is drained, but "
+
+#define FETCH_TRIES 3 /* the home may delete a snapshot just as it is asked for */
+
+static bool moves_with(const struct volume *v, const struct volume *first)
+{
+    return volume_is_moving(v) && ulid_equal(&v->move, &first->move);
+}
+
+/* For each volume of the move that `first` is part of. */
+#define MOVE_FOREACH(v, w, first)                                                                  \
+    VOLUMES_FOREACH (v, w)                                                                         \
+        if (moves_with(v, first))
+
+static struct bytes host_name(const struct volume_work *w, const struct ulid *node)
+{
+    return node_called(&w->context->catalog, node);
+}
+
+static struct volume_group group_of(struct volume_work *w, const struct volume *v)
+{
+    return volumes_group(&w->context->catalog, v->name, &w->draft.mem);
+}
+
+static void set_state(struct volume_work *w, const struct volume *first, enum volume_state state)
+{
+    const struct volume *v;
+
+    MOVE_FOREACH (v, w, first)
+        volume_draft_edit(&w->draft, v)->state = state;
+}
+
+/* ---- its beginning, and its cancellation ---- */
+
+static bool can_move(struct volume_work *w, const struct volume_group *group, const struct ulid *to,
+                     struct buf *why)
+{
+    const struct service *misfit = volume_work_misfit(w, group, to);
+
+    for (uint32_t k = 0; k < group->names_n && !why->len; k++) {
+        const struct volume *v = volumes_find(w->draft.base, group->names[k]);
+
+        if (v && v->state != VOLUME_STATE_READY)
+            buf_printf(why, "the volume " BYTES_FMT " is %s: wait until it is ready",
+                       BYTES_ARG(v->name), volume_state_name(v->state));
+        else if (v && v->incoming.len)
+            buf_printf(why,
+                       "the volume " BYTES_FMT " is being synced: wait until that has finished",
+                       BYTES_ARG(v->name));
+        else if (v && v->leftovers_n + 3 > VOLUME_LEFTOVERS_MAX_ITEMS)
+            buf_printf(why, "too many lost hosts have a copy of " BYTES_FMT ": `kith forget` them",
+                       BYTES_ARG(v->name));
+    }
+    if (!why->len && (!node_lives(&w->context->catalog, to) || drains_has(&w->context->drains, to)))
+        buf_printf(why, BYTES_FMT " is down or drained", BYTES_ARG(host_name(w, to)));
+    if (!why->len && misfit)
+        buf_printf(
+            why, BYTES_FMT " cannot run " BYTES_FMT ": `kith why-not " BYTES_FMT "` says why",
+            BYTES_ARG(host_name(w, to)), BYTES_ARG(misfit->row.name), BYTES_ARG(misfit->row.name));
+    return !why->len;
+}
+
+bool volume_move_begin(struct volume_work *w, const struct volume *v, const struct ulid *to,
+                       const struct ulid *id, struct buf *why)
+{
+    struct volume_group group = group_of(w, v);
+    struct ulid target = *to;
+
+    if (ulid_is_zero(to) &&
+        !(copy_status_best(&w->context->catalog, w->turn, v, &target) &&
+          volume_work_is_candidate(w, &group, &v->home, &target)) &&
+        !volume_work_choose(w, &group, &v->home, &target)) {
+        buf_str(why,
+                "no other host can run everything that mounts it: `kith why-not SERVICE` says why");
+        return false;
+    }
+    if (!can_move(w, &group, &target, why))
+        return false;
+    for (uint32_t k = 0; k < group.names_n; k++) {
+        const struct volume *member = volumes_find(w->draft.base, group.names[k]);
+
+        if (!member || !ulid_equal(&member->home, &v->home))
+            continue;
+        struct volume *next = volume_draft_edit(&w->draft, member);
+
+        next->state = VOLUME_STATE_COPYING;
+        next->move = *id;
+        next->target = target;
+        next->returned = false;
+        next->note = (struct bytes){0};
+    }
+    volume_draft_close(&w->draft);
+    return true;
+}
+
+static void end(struct volume_work *w, const struct volume *v, const struct ulid *has_copy)
+{
+    struct volume *next = volume_draft_edit(&w->draft, v);
+
+    volume_draft_set_leftover(&w->draft, next, has_copy, /* on= */ true);
+    next->state = VOLUME_STATE_READY;
+    next->target = next->previous = (struct ulid){0};
+    next->expected_n = 0;
+}
+
+void volume_move_cancel(struct volume_work *w, const struct volume *first, const char *why)
+{
+    const struct volume *v;
+
+    MOVE_FOREACH (v, w, first) {
+        end(w, v, &v->target);
+        volume_work_note(w, v, CANCELLED BYTES_FMT " was cancelled: %s",
+                         BYTES_ARG(host_name(w, &v->target)), why);
+    }
+}
+
+static bool is_pinned(struct volume_work *w, const struct volume *v, struct buf *why)
+{
+    struct volume_group group = group_of(w, v);
+
+    for (uint32_t k = 0; k < group.services_n && !why->len; k++) {
+        const struct mount_spec *path =
+            hold_host_path(service_spec(&w->context->catalog, group.services[k]));
+
+        if (path)
+            buf_printf(why, BYTES_FMT " also writes to the host's " BYTES_FMT,
+                       BYTES_ARG(group.services[k]->row.name), BYTES_ARG(path->host));
+    }
+    return why->len > 0;
+}
+
+static void drain(struct volume_work *w, const struct volume *v)
+{
+    struct task *wait = tasks_get(w->tasks, w->turn, TASK_WAIT, &v->id, &v->move);
+    struct ulid id;
+    struct buf why = {0};
+    bool has_failed =
+        bytes_starts(v->note, bytes_str(CANCELLED)) || bytes_starts(v->note, bytes_str(DRAINED));
+
+    if (w->draft.items ||
+        (has_failed && !volume_work_is_due(w, wait->at_us + (wait->rounds ? VOLUME_DRAIN_LOOK
+                                                                          : VOLUME_DRAIN_RETRY))))
+        return;
+    id = turn_ulid(w->turn);
+    if (is_pinned(w, v, &why) || !volume_move_begin(w, v, &(struct ulid){0}, &id, &why)) {
+        task_end(wait, w->turn, /* bytes= */ 0, buf_bytes(&why));
+        (void)volume_work_is_due(w, wait->at_us + VOLUME_DRAIN_LOOK);
+        volume_work_note(w, v, DRAINED "%s", buf_cstr(&why));
+    }
+    buf_deinit(&why);
+}
+
+/* Whether all rows that this host knew when it first asked are on its disk. */
+static bool is_flushed(struct volume_work *w, const struct volume *first)
+{
+    struct task *task = tasks_get(w->tasks, w->turn, TASK_FLUSH, &first->id, &first->move);
+
+    if (task->state == TASK_NEW)
+        task_run(task, preflight_ask(w->context, w->turn, /* spec= */ NULL));
+    return task->state == TASK_DONE || task->state == TASK_FAILED;
+}
+
+static bool has_succeeded(struct volume_work *w, const struct volume *first, struct task *task,
+                          struct bytes subject)
+{
+    if (task->state == TASK_FAILED)
+        volume_move_cancel(w, first,
+                           arena_printf(&w->draft.mem, BYTES_FMT ": %s", BYTES_ARG(subject),
+                                        buf_cstr(&task->why)));
+    return task->state == TASK_DONE;
+}
+
+/* ---- on the home ---- */
+
+static void watch_last_snapshots(struct volume_work *w, const struct volume *first)
+{
+    const struct volume *v;
+
+    MOVE_FOREACH (v, w, first) {
+        if (volume_is_pooled(v))
+            (void)has_succeeded(w, first, copy_home_last_snapshot(w, v), v->name);
+    }
+}
+
+static void release(struct volume_work *w, const struct volume *first)
+{
+    const struct catalog *c = &w->context->catalog;
+    const struct volume *v;
+
+    if (!node_lives(c, &first->target) &&
+        (first->state != VOLUME_STATE_COPYING || !node_restarts(c, &first->target))) {
+        volume_move_cancel(w, first, "that host is down");
+        return;
+    }
+    if (first->state == VOLUME_STATE_STOPPED)
+        watch_last_snapshots(w, first);
+    if (first->state != VOLUME_STATE_STOPPING || !is_flushed(w, first))
+        return;
+    MOVE_FOREACH (v, w, first) {
+        if (mounting_is_used(w->locals, v->name))
+            return;
+    }
+    set_state(w, first, VOLUME_STATE_STOPPED);
+}
+
+/* ---- on the target ---- */
+
+static bool could_start(struct volume_work *w, const struct volume *first,
+                        const struct volume_group *group)
+{
+    const struct catalog *c = &w->context->catalog;
+    bool all = true;
+
+    for (uint32_t k = 0; k < group->services_n; k++) {
+        const struct service *s = group->services[k];
+        const struct service_spec *spec = service_spec(c, s);
+
+        if (!service_active(c, s))
+            continue;
+        struct task *task = tasks_get(w->tasks, w->turn, TASK_PROBE, &s->id, &first->move);
+
+        if (task->state == TASK_NEW)
+            task_run(task, preflight_ask(w->context, w->turn, spec));
+        all &= has_succeeded(w, first, task, s->row.name);
+        all &= blobs_want_all(w->blobs, w->context, w->turn, spec);
+    }
+    return all;
+}
+
+static void expect_healthy(struct volume_work *w, const struct volume *first,
+                           const struct volume_group *group)
+{
+    struct ulid *ids = arena_array(&w->draft.mem, VOLUME_EXPECTED_MAX_ITEMS, sizeof(*ids));
+    struct volume *next = volume_draft_edit(&w->draft, first);
+
+    next->expected = ids;
+    next->expected_n = 0;
+    for (uint32_t k = 0; k < group->services_n && next->expected_n < VOLUME_EXPECTED_MAX_ITEMS;
+         k++) {
+        const struct service *s = group->services[k];
+
+        if (!service_works(&w->context->catalog, s) && !s->job &&
+            service_healthy(&w->context->catalog, s))
+            ids[next->expected_n++] = s->id;
+    }
+}
+
+/* A copy set arrives as the snapshots that copy_standby.c fetches. NULL: that fails, and the move is cancelled. */
+static const struct task *watch_fetching(struct volume_work *w, const struct volume *first,
+                                         const struct volume *v)
+{
+    struct task *task = copy_standby_fetch_task(w, v);
+
+    if (task->failures < FETCH_TRIES)
+        return task;
+    volume_move_cancel(w, first, buf_cstr(&task->why));
+    return NULL;
+}
+
+static bool is_nearly_fetched(struct volume_work *w, const struct volume *first,
+                              const struct volume *v)
+{
+    const struct task *task = watch_fetching(w, first, v);
+
+    return task && task->rounds && !task->failures &&
+           (task->bytes <= ARRIVAL_LITTLE || task->rounds >= ARRIVAL_PASSES);
+}
+
+static void copy_live(struct volume_work *w, const struct volume *first)
+{
+    struct volume_group group = group_of(w, first);
+    const struct volume *v;
+    bool all = true;
+
+    if (!could_start(w, first, &group))
+        return;
+    MOVE_FOREACH (v, w, first) {
+        if (volume_is_pooled(v)) {
+            all &= is_nearly_fetched(w, first, v);
+            continue;
+        }
+        struct task *task = tasks_get(w->tasks, w->turn, TASK_COPY, &v->id, &v->move);
+
+        if (task->state == TASK_NEW || (task->state == TASK_DONE && task->bytes > ARRIVAL_LITTLE &&
+                                        task->rounds < ARRIVAL_PASSES))
+            volume_work_transfer(w, task, v, DATA_PASS_LIVE);
+        all &= has_succeeded(w, first, task, v->name);
+    }
+    if (!all)
+        return;
+    expect_healthy(w, first, &group);
+    set_state(w, first, VOLUME_STATE_STOPPING);
+}
+
+/* The change of home may be decided without this host hearing of it before a crash. The row keeps it from copying again
+ * into what is the volume by then. */
+static bool has_arrived(struct volume_work *w, const struct volume *first, const struct volume *v)
+{
+    struct stored_row row;
+
+    if (volume_is_pooled(v)) {
+        struct copy_row own = copy_work_row(w, &w->context->self, &v->pool.set);
+
+        return watch_fetching(w, first, v) && ulid_equal(&own.snapshot.move, &v->move);
+    }
+    if (stored_rows_read(w->turn, &w->context->self, ulid_bytes(&v->id), &row) &&
+        ulid_equal(&row.move, &v->move))
+        return true;
+    struct task *task = tasks_get(w->tasks, w->turn, TASK_COPY_LAST, &v->id, &v->move);
+
+    if (task->state == TASK_NEW)
+        volume_work_transfer(w, task, v, DATA_PASS_LAST);
+    if (!has_succeeded(w, first, task, v->name))
+        return false;
+    if (!stored_rows_read(w->turn, &v->home, ulid_bytes(&v->id), &row))
+        row.bytes = 0;
+    stored_rows_write(w->context, w->turn, ulid_bytes(&v->id),
+                      &(struct stored_row){.bytes = row.bytes, .move = v->move});
+    return true;
+}
+
+static void copy_last(struct volume_work *w, const struct volume *first)
+{
+    const struct volume *v;
+    bool all = true;
+
+    MOVE_FOREACH (v, w, first)
+        all &= has_arrived(w, first, v);
+    if (!all || !is_flushed(w, first))
+        return;
+    MOVE_FOREACH (v, w, first) {
+        struct volume *next = volume_draft_edit(&w->draft, v);
+
+        next->state = VOLUME_STATE_STARTING;
+        next->previous = v->home;
+        next->home = v->target;
+        next->target = (struct ulid){0};
+        if (!volume_is_pooled(v))
+            continue;
+        next->pool.base = copy_work_row(w, &v->target, &v->pool.set).snapshot.id;
+        next->pool.superseded = v->pool.generation;
+        next->pool.generation = v->move;
+        next->pool.term = copy_fence_of(&w->context->catalog, &v->target);
+        copy_work_swap_standby(w, &next->pool, &v->home, &v->target);
+    }
+}
+
+static void receive(struct volume_work *w, const struct volume *first)
+{
+    const struct volume *v;
+
+    MOVE_FOREACH (v, w, first) {
+        if (volume_is_left_on(v, &w->context->self))
+            return; /* a copy from an earlier move is still being deleted */
+    }
+    if (first->state == VOLUME_STATE_COPYING)
+        copy_live(w, first);
+    else if (first->state == VOLUME_STATE_STOPPED)
+        copy_last(w, first);
+}
+
+/* ---- on the new home ---- */
+
+enum outcome { OUTCOME_HEALTHY, OUTCOME_PENDING, OUTCOME_FAILED };
+
+static enum outcome outcome_of(const struct volume_work *w, const struct service *s,
+                               struct bytes *ret_why)
+{
+    enum outcome ret = OUTCOME_PENDING;
+    struct local *i;
+
+    if (!s || !service_wanted(&w->context->catalog, s))
+        return OUTCOME_HEALTHY;
+    TREE_FOREACH_FROM(i, local_tree, locals_first(w->locals))
+    {
+        if (!ulid_equal(&i->service, &s->id))
+            continue;
+        if (i->lasted && i->phase == PHASE_UP)
+            return OUTCOME_HEALTHY;
+        if (ret != OUTCOME_FAILED)
+            *ret_why = buf_bytes(&i->reason);
+        if (handing_is_hopeless(i))
+            ret = OUTCOME_FAILED;
+    }
+    return ret;
+}
+
+static void move_back(struct volume_work *w, const struct volume *first,
+                      const struct service *failed, struct bytes why)
+{
+    struct ulid id = turn_ulid(w->turn);
+    const struct volume *v;
+
+    MOVE_FOREACH (v, w, first) {
+        struct volume *next = volume_draft_edit(&w->draft, v);
+
+        next->state = VOLUME_STATE_STOPPING;
+        next->move = id;
+        next->target = v->previous;
+        next->previous = (struct ulid){0};
+        next->expected_n = 0;
+        next->returned = true;
+        volume_work_note(w, v,
+                         "moved back, because " BYTES_FMT " did not become healthy on " BYTES_FMT
+                         "%s" BYTES_FMT,
+                         BYTES_ARG(failed->row.name), BYTES_ARG(host_name(w, &v->home)),
+                         why.len ? ": " : "", BYTES_ARG(why));
+    }
+}
+
+static void await_services(struct volume_work *w, const struct volume *first)
+{
+    const struct catalog *c = &w->context->catalog;
+    kith_time until_us = tasks_get(w->tasks, w->turn, TASK_WAIT, &first->id, &first->move)->at_us +
+                         VOLUME_START_TIMEOUT;
+    const struct service *late = NULL;
+    struct bytes late_why = {0};
+    const struct volume *v;
+
+    for (uint32_t k = 0; k < first->expected_n; k++) {
+        const struct service *s = catalog_get(c, &first->expected[k]);
+        struct bytes why = {0};
+        enum outcome outcome = outcome_of(w, s, &why);
+
+        if (outcome == OUTCOME_HEALTHY)
+            continue;
+        late = s;
+        late_why = why;
+        until_us += (kith_time)service_spec(c, s)->check.start_period_ms * KITH_MS;
+        if (outcome == OUTCOME_FAILED) {
+            until_us = 0;
+            break;
+        }
+    }
+    if (late && !volume_work_is_due(w, until_us))
+        return;
+    if (late && node_lives(c, &first->previous)) {
+        move_back(w, first, late, late_why);
+        return;
+    }
+    MOVE_FOREACH (v, w, first)
+        end(w, v, &v->previous);
+}
+
+static bool is_first(const struct volume_work *w, const struct volume *v)
+{
+    const struct volume *earlier = w->draft.base->items;
+
+    while (!moves_with(earlier, v))
+        earlier++;
+    return earlier == v;
+}
+
+void volume_move_settle(struct volume_work *w)
+{
+    const struct ulid *self = &w->context->self;
+    const struct volume *v;
+
+    VOLUMES_FOREACH (v, w) {
+        bool is_home = ulid_equal(&v->home, self);
+
+        if (is_home && v->state == VOLUME_STATE_READY && !v->returned &&
+            drains_has(&w->context->drains, self))
+            drain(w, v);
+        if (!volume_is_moving(v) || !is_first(w, v))
+            continue;
+        if (is_home && v->state == VOLUME_STATE_STARTING)
+            await_services(w, v);
+        else if (is_home)
+            release(w, v);
+        else if (ulid_equal(&v->target, self))
+            receive(w, v);
+    }
+}

@@ -1,0 +1,459 @@
+#include "core/control/storage/volume_requests.h"
+
+#include "core/control/catalog/copy_status.h"
+#include "core/control/catalog/service_status.h"
+#include "core/control/common/reply.h"
+#include "core/control/kv/control_keys.h"
+#include "core/control/storage/copy_work.h"
+#include "core/control/storage/volume_clone.h"
+#include "core/control/storage/volume_move.h"
+#include "lib/base/mem.h"
+#include "lib/base/volume_names.h"
+
+#include <stdarg.h>
+#include <string.h>
+
+#define FORCE_RISK                                                                                 \
+    ". If the missing hosts are off and stay off, add --force, which first resets the voters. If " \
+    "they still run, the volume then has two writers, and locks, jobs and services with "          \
+    "`partition: quorum` can run twice. Changes that only the missing hosts have are lost"
+
+struct volume_request {
+    struct volume_request *next;
+    struct change_volume change; /* in mem */
+    struct waiter client;
+    kith_time until_us;
+    bool drafted;
+    uint64_t first_table; /* the number of the one that its first draft was based on */
+    struct buf text;      /* of the answer */
+    struct arena mem;
+};
+
+enum result { RESULT_PENDING, RESULT_DONE, RESULT_REJECTED, RESULT_NOT_FOUND, RESULT_NO_MAJORITY };
+
+static enum result say(struct volume_request *r, enum result result, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+
+static enum result say(struct volume_request *r, enum result result, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    buf_vprintf(&r->text, format, args);
+    va_end(args);
+    return result;
+}
+
+static struct bytes host_name(const struct volume_work *w, const struct ulid *node)
+{
+    return node_called(&w->context->catalog, node);
+}
+
+/* The live host that the request names, else the best one but `except`. False: the request says why there is none. */
+static bool find_host(struct volume_work *w, struct volume_request *r, const struct ulid *named,
+                      const struct ulid *except, struct ulid *ret)
+{
+    struct volume_group group = volumes_group(&w->context->catalog, r->change.name, &w->draft.mem);
+
+    *ret = *named;
+    if (ulid_is_zero(named) && !volume_work_choose(w, &group, except, ret))
+        buf_str(&r->text,
+                "no host can run everything that mounts it: `kith why-not SERVICE` says why");
+    else if (!node_lives(&w->context->catalog, ret))
+        buf_printf(&r->text, BYTES_FMT " is down", BYTES_ARG(host_name(w, ret)));
+    return !r->text.len;
+}
+
+static enum result add(struct volume_work *w, struct volume_request *r, const struct volume *v)
+{
+    if (volume_draft_add(&w->draft, v))
+        return RESULT_PENDING;
+    w->draft.items = NULL; /* a request has all of its effect, or none */
+    return say(r, RESULT_REJECTED,
+               "the cluster has as many volumes as it can hold (%u): remove some",
+               w->draft.base->count);
+}
+
+/* Volumes that one service will mount are created one by one. They stay together if those of a stack do. */
+static const struct volume *find_neighbour(struct volume_work *w,
+                                           const struct change_volume *change)
+{
+    struct volume_group group = volumes_group(&w->context->catalog, change->name, &w->draft.mem);
+    const struct volume *v = NULL;
+
+    for (uint32_t k = 0; !v && k < group.names_n; k++)
+        v = volumes_find(w->draft.base, group.names[k]);
+    if (v || !change->stack.len)
+        return v;
+    VOLUMES_FOREACH (v, w) {
+        if (v->state != VOLUME_STATE_REMOVING && bytes_equal(v->stack, change->stack))
+            return v;
+    }
+    return NULL;
+}
+
+static enum result create(struct volume_work *w, struct volume_request *r, const struct volume *v,
+                          const struct ulid *host)
+{
+    const struct change_volume *change = &r->change;
+    struct volume next = {.id = change->id,
+                          .name = change->name,
+                          .stack = change->stack,
+                          .seed = change->seed,
+                          .imported = change->seed.len > 0};
+
+    if (v && ulid_equal(&v->id, &change->id))
+        return say(r, RESULT_DONE, BYTES_FMT " is created on " BYTES_FMT, BYTES_ARG(v->name),
+                   BYTES_ARG(host_name(w, &v->home)));
+    if (v)
+        return say(r, RESULT_REJECTED, "the volume " BYTES_FMT " exists already, on " BYTES_FMT,
+                   BYTES_ARG(v->name), BYTES_ARG(host_name(w, &v->home)));
+    if (change->from.len) {
+        const char *why = volume_clone_plan(w, change, &next);
+
+        return why ? say(r, RESULT_REJECTED, "%s", why) : add(w, r, &next);
+    }
+    const struct volume *neighbour = ulid_is_zero(host) ? find_neighbour(w, change) : NULL;
+
+    if (!find_host(w, r, neighbour ? volume_destination(neighbour) : host, &(struct ulid){0},
+                   &next.home))
+        return RESULT_REJECTED;
+    return add(w, r, &next);
+}
+
+/* A host that was away has an outdated table. A draft without a change gets it a current one. */
+static enum result stay(struct volume_work *w, struct volume_request *r, const struct volume *v)
+{
+    if (r->drafted && w->draft.base->number != r->first_table)
+        return say(r, RESULT_DONE, BYTES_FMT " stays on " BYTES_FMT, BYTES_ARG(v->name),
+                   BYTES_ARG(host_name(w, &v->home)));
+    (void)volume_draft_edit(&w->draft, v);
+    return RESULT_PENDING;
+}
+
+static enum result move(struct volume_work *w, struct volume_request *r, const struct volume *v,
+                        const struct ulid *host)
+{
+    if (ulid_equal(&v->move, &r->change.id) ||
+        (volume_is_moving(v) && ulid_equal(volume_destination(v), host)))
+        return say(r, RESULT_DONE, BYTES_FMT " moves to " BYTES_FMT, BYTES_ARG(v->name),
+                   BYTES_ARG(host_name(w, volume_destination(v))));
+    if (ulid_equal(&v->home, host) && !volume_is_moving(v))
+        return stay(w, r, v);
+    if (ulid_equal(&v->home, host)) {
+        volume_move_cancel(w, v, "an operator asked for that");
+        return RESULT_PENDING;
+    }
+    if (!node_lives(&w->context->catalog, &v->home))
+        return say(r, RESULT_REJECTED,
+                   BYTES_FMT " is on " BYTES_FMT ", which is down: wait for that host, or go on %s",
+                   BYTES_ARG(v->name), BYTES_ARG(host_name(w, &v->home)),
+                   volume_is_pooled(v) ? "with a copy by `kith volume promote`"
+                                       : "without its data by --empty");
+    return volume_move_begin(w, v, host, &r->change.id, &r->text) ? RESULT_PENDING
+                                                                  : RESULT_REJECTED;
+}
+
+static enum result promote(struct volume_work *w, struct volume_request *r, const struct volume *v,
+                           const struct ulid *host)
+{
+    const struct catalog *c = &w->context->catalog;
+    struct volume_pool pool = v->pool;
+
+    if (r->drafted && node_lives(c, &v->home))
+        return say(r, RESULT_DONE, BYTES_FMT " is on " BYTES_FMT, BYTES_ARG(v->name),
+                   BYTES_ARG(host_name(w, &v->home)));
+    if (!volume_is_pooled(v))
+        return say(r, RESULT_REJECTED, BYTES_FMT " has no standby copies", BYTES_ARG(v->name));
+    if (node_lives(c, &v->home))
+        return say(r, RESULT_REJECTED,
+                   BYTES_FMT " is on " BYTES_FMT ", which is up: `kith volume move` loses nothing",
+                   BYTES_ARG(v->name), BYTES_ARG(host_name(w, &v->home)));
+    pool.promote = *host;
+    if (ulid_is_zero(host) ? !copy_status_best(c, w->turn, v, &pool.promote)
+                           : !copy_status_can_serve(c, w->turn, v, host))
+        return say(r, RESULT_REJECTED, "%s of " BYTES_FMT ": `kith volumes` lists the copies",
+                   ulid_is_zero(host) ? "no live host has a copy"
+                                      : "that host is down or has no copy",
+                   BYTES_ARG(v->name));
+    if (!quorum_lives(quorum_of(c)))
+        return say(r, RESULT_NO_MAJORITY,
+                   "a promotion needs a majority of the voters: %.640s" FORCE_RISK,
+                   quorum_say(&w->draft.mem, c, "", ""));
+    if (ulid_equal(&pool.promote, &v->pool.promote))
+        return say(r, RESULT_DONE, BYTES_FMT " takes " BYTES_FMT " over",
+                   BYTES_ARG(host_name(w, &pool.promote)), BYTES_ARG(v->name));
+    copy_work_edit(w, v, &pool);
+    return RESULT_PENDING;
+}
+
+static enum result sync_files(struct volume_work *w, struct volume_request *r,
+                              const struct volume *v)
+{
+    if (ulid_equal(&v->sync, &r->change.id))
+        return say(r, RESULT_DONE, "copying the files into the volume " BYTES_FMT,
+                   BYTES_ARG(v->name));
+    if (v->state != VOLUME_STATE_READY || v->incoming.len)
+        return say(r, RESULT_REJECTED, "the volume " BYTES_FMT " is %s: wait until it is ready",
+                   BYTES_ARG(v->name),
+                   v->incoming.len ? "being synced" : volume_state_name(v->state));
+    if (!node_lives(&w->context->catalog, &v->home))
+        return say(r, RESULT_REJECTED,
+                   BYTES_FMT " is on " BYTES_FMT ", which is down: wait for that host",
+                   BYTES_ARG(v->name), BYTES_ARG(host_name(w, &v->home)));
+    struct volume *next = volume_draft_edit(&w->draft, v);
+
+    next->sync = r->change.id;
+    next->incoming = r->change.seed;
+    next->note = (struct bytes){0};
+    return RESULT_PENDING;
+}
+
+/* Under this name the old volume can be mounted, moved or removed once its host is back. */
+static struct bytes former_name(const struct volume *v, struct arena *mem)
+{
+    struct ulid_text id = ulid_text(&v->id);
+
+    if (volume_is_directory(v->name)) /* as daemon/lineage.h calls it */
+        return bytes_str(arena_printf(mem, BYTES_FMT ".old-%s", BYTES_ARG(v->name), id.s));
+    return bytes_str(arena_printf(mem, "%.*s.old-%s", v->name.len < 160 ? (int)v->name.len : 160,
+                                  (const char *)v->name.data, id.s + strlen(id.s) - 8));
+}
+
+static enum result replace(struct volume_work *w, struct volume_request *r, const struct volume *v,
+                           const struct ulid *host)
+{
+    struct volume_group group = volumes_group(&w->context->catalog, v->name, &w->draft.mem);
+    enum result result = RESULT_PENDING;
+    struct ulid home;
+
+    if (ulid_equal(&v->id, &r->change.id))
+        return say(r, RESULT_DONE,
+                   BYTES_FMT " and the volumes tied to it start empty on " BYTES_FMT
+                             "; the old ones are kept as NAME.old-ID",
+                   BYTES_ARG(v->name), BYTES_ARG(host_name(w, &v->home)));
+    if (node_lives(&w->context->catalog, &v->home))
+        return say(r, RESULT_REJECTED,
+                   BYTES_FMT " is on " BYTES_FMT
+                             ", which is up: move it with its data, without --empty",
+                   BYTES_ARG(v->name), BYTES_ARG(host_name(w, &v->home)));
+    if (volume_is_pooled(v) && copy_status_best(&w->context->catalog, w->turn, v, &home))
+        return say(r, RESULT_REJECTED,
+                   BYTES_FMT " has a copy of " BYTES_FMT
+                             ": continue with that by `kith volume promote`",
+                   BYTES_ARG(host_name(w, &home)), BYTES_ARG(v->name));
+    if (!find_host(w, r, host, &v->home, &home))
+        return RESULT_REJECTED;
+    if (!ulid_is_zero(&v->target))
+        volume_move_cancel(w, v, "the volume was replaced");
+    for (uint32_t k = 0; k < group.names_n && result == RESULT_PENDING; k++) {
+        const struct volume *old = volumes_find(w->draft.base, group.names[k]);
+
+        if (!old || !ulid_equal(&old->home, &v->home))
+            continue;
+        struct volume *kept = volume_draft_edit(&w->draft, old);
+
+        kept->name = former_name(old, &w->draft.mem);
+        kept->expected_n = 0;
+        if (volume_is_directory(old->name) && !volume_is_pooled(old))
+            volume_draft_release(&w->draft, old); /* its host keeps it aside as a slot's data */
+        result = add(w, r,
+                     &(struct volume){.id = old == v ? r->change.id : turn_ulid(w->turn),
+                                      .name = old->name,
+                                      .stack = old->stack,
+                                      .service = old->service,
+                                      .home = home,
+                                      .empty = volume_is_directory(old->name)});
+    }
+    return result;
+}
+
+static bool is_selected(const struct change_volume *change, const struct volume *v)
+{
+    return v->state != VOLUME_STATE_REMOVING &&
+           (change->name.len ? bytes_equal(v->name, change->name)
+                             : bytes_equal(v->stack, change->stack));
+}
+
+static enum result remove_selected(struct volume_work *w, struct volume_request *r)
+{
+    const struct volume *v;
+    uint32_t count = 0;
+
+    VOLUMES_FOREACH (v, w) {
+        const struct service *user = is_selected(&r->change, v) ? volume_work_user(w, v) : NULL;
+
+        if (user)
+            return say(r, RESULT_REJECTED,
+                       "the service " BYTES_FMT " mounts the volume " BYTES_FMT
+                       ": remove it or change it first",
+                       BYTES_ARG(user->row.name), BYTES_ARG(v->name));
+    }
+    VOLUMES_FOREACH (v, w) {
+        if (!is_selected(&r->change, v))
+            continue;
+        volume_work_remove(w, v);
+        count++;
+    }
+    if (count)
+        return RESULT_PENDING;
+    if (r->change.name.len)
+        return say(r, RESULT_DONE, BYTES_FMT " is removed", BYTES_ARG(r->change.name));
+    return say(r, RESULT_DONE,
+               r->drafted ? "the volumes of " BYTES_FMT " are removed"
+                          : BYTES_FMT " has no volumes",
+               BYTES_ARG(r->change.stack));
+}
+
+static enum result consider(struct volume_work *w, struct volume_request *r)
+{
+    const struct change_volume *change = &r->change;
+    const struct volume *v = volumes_find(w->draft.base, change->name);
+    const struct member *named =
+        change->host.len ? members_find(w->context->catalog.members, change->host) : NULL;
+    const struct ulid host = named ? named->id : (struct ulid){0};
+
+    if (change->host.len && !named)
+        return say(r, RESULT_NOT_FOUND,
+                   "there is no host \"" BYTES_FMT "\", or several have that name: give its id",
+                   BYTES_ARG(change->host));
+    if (change->action == VOLUME_ACTION_CREATE)
+        return create(w, r, v, &host);
+    if (change->action == VOLUME_ACTION_REMOVE && (v || r->drafted || !change->name.len))
+        return remove_selected(w, r);
+    if (!v)
+        return say(r, RESULT_NOT_FOUND, "there is no volume " BYTES_FMT, BYTES_ARG(change->name));
+    if (change->action == VOLUME_ACTION_SYNC)
+        return sync_files(w, r, v);
+    if (change->action == VOLUME_ACTION_PROMOTE)
+        return promote(w, r, v, &host);
+    return change->action == VOLUME_ACTION_MOVE ? move(w, r, v, &host) : replace(w, r, v, &host);
+}
+
+/* A host that was forgotten deletes nothing. One that has left may only be rebooting. */
+static void release_forgotten(struct volume_work *w)
+{
+    const struct volume *v;
+
+    VOLUMES_FOREACH (v, w) {
+        for (uint32_t k = 0; k < v->leftovers_n; k++) {
+            if (!members_get(w->context->catalog.members, &v->leftovers[k]))
+                volume_draft_set_leftover(&w->draft, volume_draft_edit(&w->draft, v),
+                                          &v->leftovers[k], /* on= */ false);
+        }
+    }
+}
+
+static void drop(struct volume_requests *all, struct volume_request **at)
+{
+    struct volume_request *r = *at;
+
+    *at = r->next;
+    all->count--;
+    buf_deinit(&r->text);
+    arena_deinit(&r->mem);
+    mem_free(r);
+}
+
+void volume_requests_deinit(struct volume_requests *all)
+{
+    while (all->first)
+        drop(all, &all->first);
+}
+
+/* False: it has been answered. */
+static bool advance(struct volume_work *w, struct volume_request *r)
+{
+    if (volume_work_is_due(w, r->until_us)) {
+        waiter_fail(
+            &r->client, w->turn, FAIL_CODE_NOT_READY,
+            bytes_str(
+                "a majority of the voters has not confirmed the change in time; `kith volumes` shows whether it took effect"));
+        return false;
+    }
+    /* Without a majority the draft may stay closed, and a promotion is refused before it edits anything. */
+    if (w->draft.closed && (r->change.action != VOLUME_ACTION_PROMOTE ||
+                            quorum_lives(quorum_of(&w->context->catalog))))
+        return true;
+    enum result result = consider(w, r);
+
+    if (result == RESULT_PENDING) {
+        if (!r->drafted)
+            r->first_table = w->draft.base->number;
+        r->drafted = true;
+        volume_draft_close(&w->draft);
+    } else if (result == RESULT_DONE) {
+        waiter_done(&r->client, w->turn, buf_bytes(&r->text));
+    } else {
+        waiter_fail(&r->client, w->turn,
+                    result == RESULT_REJECTED    ? FAIL_CODE_REJECTED
+                    : result == RESULT_NOT_FOUND ? FAIL_CODE_NOT_FOUND
+                                                 : FAIL_CODE_NO_MAJORITY,
+                    buf_bytes(&r->text));
+    }
+    return result == RESULT_PENDING;
+}
+
+void volume_requests_settle(struct volume_requests *all, struct volume_work *w)
+{
+    struct ulid keeper;
+
+    for (struct volume_request **at = &all->first; *at;) {
+        if (advance(w, *at))
+            at = &(*at)->next;
+        else
+            drop(all, at);
+    }
+    if (w->draft.base->count && control_keys_keeper(w->context, &keeper) &&
+        ulid_equal(&keeper, &w->context->self))
+        release_forgotten(w);
+}
+
+static const char *find_fault(const struct context *c, const struct change_volume *change)
+{
+    if (members_feature(c->catalog.members) < FEATURE_STORAGE &&
+        (change->action != VOLUME_ACTION_REMOVE || change->name.len))
+        return "some hosts run a version without volumes: upgrade them first";
+    if (change->action > VOLUME_ACTION_PROMOTE)
+        return "this host does not know that action";
+    bool named_only =
+        change->action == VOLUME_ACTION_CREATE || change->action == VOLUME_ACTION_SYNC;
+
+    if (volume_is_directory(change->from))
+        return "a data directory cannot be cloned: `kith restore --from` copies its backup";
+    if (!(named_only ? volume_name_ok(change->name) : volume_reference_ok(change->name)) &&
+        !(change->action == VOLUME_ACTION_REMOVE && !change->name.len && change->stack.len))
+        return VOLUME_NAME_RULE;
+    return (change->seed.len || change->action == VOLUME_ACTION_SYNC) &&
+                   !blob_digest_ok(change->seed)
+               ? "the seed is not a SHA-256"
+               : NULL;
+}
+
+void volume_requests_take(struct volume_requests *all, const struct context *c, struct turn *t,
+                          const struct incoming *in)
+{
+    struct volume_request *r = mem_alloc(sizeof(*r)), **at = &all->first;
+    struct wire_error err;
+    bool readable =
+        change_volume_decode(&r->change, arena_bytes(&r->mem, in->payload), &r->mem, &err) == 0;
+    const char *fault = readable ? find_fault(c, &r->change) : NULL;
+
+    while (*at)
+        at = &(*at)->next;
+    *at = r;
+    all->count++;
+    r->client = waiter_of(in);
+    r->until_us = t->now_us + VOLUME_REQUEST_TIME;
+    if (ulid_is_zero(&r->change.id))
+        r->change.id = turn_ulid(t);
+    if (!readable)
+        reply_bad(t, in, &err);
+    else if (fault)
+        turn_fail(t, in, FAIL_CODE_REJECTED, "%s", fault);
+    else if (all->count > VOLUME_REQUESTS_MAX)
+        turn_fail(t, in, FAIL_CODE_BUSY, "too many changes of volumes are under way");
+    else
+        return;
+    drop(all, at);
+}

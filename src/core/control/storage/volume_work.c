@@ -1,0 +1,133 @@
+#include "core/control/storage/volume_work.h"
+
+#include "core/control/catalog/copy_rows.h"
+#include "core/control/catalog/service_status.h"
+#include "core/control/placement/place.h"
+#include "core/control/storage/stored_rows.h"
+#include "core/wire/text.h"
+#include "lib/base/volume_names.h"
+
+#include <stdarg.h>
+
+bool volume_work_is_due(struct volume_work *w, kith_time at_us)
+{
+    if (w->turn->now_us >= at_us)
+        return true;
+    w->at_us = kith_time_min(w->at_us, at_us);
+    return false;
+}
+
+void volume_work_transfer(struct volume_work *w, struct task *task, const struct volume *v,
+                          enum data_pass pass)
+{
+    struct ulid_text id = ulid_text(&v->id);
+    bool is_directory = volume_is_directory(v->name);
+    const char *service = is_directory ? arena_str(&w->draft.mem, volume_directory_service(v->name))
+                                       : VOLUMES_SERVICE;
+    struct bytes slot = is_directory ? volume_directory_slot(v->name) : bytes_str(id.s);
+
+    task_run(task, stored_rows_transfer(w->context, w->turn, service,
+                                        (struct effect_move_data){.pass = pass,
+                                                                  .slot = slot,
+                                                                  .from = v->home,
+                                                                  .data = v->id,
+                                                                  .seed = v->seed,
+                                                                  .keep_times = v->imported}));
+}
+
+void volume_work_note(struct volume_work *w, const struct volume *v, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    struct bytes note = wire_text_format(&w->draft.mem, VOLUME_NOTE_MAX, format, args);
+
+    va_end(args);
+    if (!bytes_equal(note, v->note))
+        volume_draft_edit(&w->draft, v)->note = note;
+}
+
+void volume_work_remove(struct volume_work *w, const struct volume *v)
+{
+    const struct ulid *hosts;
+    uint32_t n = copy_aside_hosts(&hosts, w->turn->state, &v->id, &w->draft.mem);
+
+    volume_draft_remove(&w->draft, v);
+    struct volume *next = volume_draft_edit(&w->draft, v);
+
+    for (uint32_t k = 0; k < n && next->leftovers_n < VOLUME_LEFTOVERS_MAX_ITEMS; k++)
+        volume_draft_set_leftover(&w->draft, next, &hosts[k], /* on= */ true);
+}
+
+const struct service *volume_work_user(struct volume_work *w, const struct volume *v)
+{
+    const struct catalog *c = &w->context->catalog;
+    struct volume_group group = volumes_group(c, v->name, &w->draft.mem);
+
+    for (uint32_t k = 0; k < group.services_n; k++) {
+        if (spec_mounts_volume(service_spec(c, group.services[k]), v->name))
+            return group.services[k];
+    }
+    return NULL;
+}
+
+static bool find_target(struct volume_work *w, const struct service *s, const struct ulid *wanted,
+                        struct ulid *ret)
+{
+    struct slot first = slot_ordinal(0);
+
+    return place_target(w->place, w->context, w->turn, catalog_get(&w->context->catalog, &s->id),
+                        &first, wanted, ret);
+}
+
+const struct service *volume_work_misfit(struct volume_work *w, const struct volume_group *group,
+                                         const struct ulid *node)
+{
+    struct ulid same;
+
+    for (uint32_t k = 0; k < group->services_n; k++) {
+        const struct service *s = group->services[k];
+
+        if (service_active(&w->context->catalog, s) && !service_is_placed_on(s, node) &&
+            !find_target(w, s, node, &same))
+            return s;
+    }
+    return NULL;
+}
+
+bool volume_work_is_candidate(struct volume_work *w, const struct volume_group *group,
+                              const struct ulid *except, const struct ulid *node)
+{
+    return !ulid_equal(node, except) && node_lives(&w->context->catalog, node) &&
+           !drains_has(&w->context->drains, node) && !volume_work_misfit(w, group, node);
+}
+
+static uint32_t count_on(const struct volume_work *w, const struct ulid *node)
+{
+    const struct volume *v;
+    uint32_t ret = 0;
+
+    VOLUMES_FOREACH (v, w)
+        ret += ulid_equal(volume_destination(v), node);
+    return ret;
+}
+
+bool volume_work_choose(struct volume_work *w, const struct volume_group *group,
+                        const struct ulid *except, struct ulid *ret)
+{
+    const struct members *all = w->context->catalog.members;
+    uint32_t fewest = UINT32_MAX;
+
+    if (group->services_n && find_target(w, group->services[0], /* wanted= */ NULL, ret) &&
+        volume_work_is_candidate(w, group, except, ret))
+        return true;
+    for (const struct member *m = members_first(all); m; m = members_next(all, m)) {
+        uint32_t count = count_on(w, &m->id);
+
+        if (count < fewest && volume_work_is_candidate(w, group, except, &m->id)) {
+            fewest = count;
+            *ret = m->id;
+        }
+    }
+    return fewest != UINT32_MAX;
+}

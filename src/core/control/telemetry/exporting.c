@@ -1,0 +1,245 @@
+#include "core/control/telemetry/exporting.h"
+
+#include "core/control/catalog/service_status.h"
+#include "core/control/catalog/telemetry_rows.h"
+#include "core/control/secrets/sealing.h"
+#include "core/pki/keys.h"
+#include "core/state/hash.h"
+#include "core/wire/telemetry_rules.h"
+#include "core/wire/text.h"
+#include "lib/base/mem.h"
+
+#define ORPHAN_US (1 * KITH_HOUR)
+
+/* ---- settings ---- */
+
+static void wipe(struct bytes secret)
+{
+    if (secret.len)
+        keys_wipe((void *)(uintptr_t)secret.data, secret.len);
+}
+
+/* NULL, or why a header has no value. `opened` receives the plain texts, for the caller to wipe. */
+static const char *open_secrets(struct effect_telemetry *e, struct bytes *opened,
+                                const struct context *c, const struct turn *t, struct arena *mem)
+{
+    uint32_t n = e->settings.secret_headers_n;
+    struct bytes *values = arena_array(mem, n, sizeof(*values));
+
+    for (uint32_t i = 0; i < n; i++) {
+        struct bytes name = e->settings.secret_headers[i].value;
+        const char *why = sealing_open(&opened[i], c, t->state, name, mem);
+
+        if (!why && !telemetry_rules_header_value(opened[i], &values[i]))
+            why = "is not a valid value of a header: it must be one line of at most 8 KiB";
+        if (why)
+            return arena_printf(mem, "the secret " BYTES_FMT " %s", BYTES_ARG(name), why);
+    }
+    e->secrets = values;
+    e->secrets_n = n;
+    return NULL;
+}
+
+static uint64_t hash_of(const struct effect_telemetry *e)
+{
+    struct buf text = {0};
+
+    effect_telemetry_encode(&text, e);
+    uint64_t hash = hash64(buf_bytes(&text));
+
+    wipe(buf_bytes(&text));
+    buf_deinit(&text);
+    return hash;
+}
+
+static void tell_daemon(struct exporting *e, const struct context *c, struct turn *t)
+{
+    struct arena mem = {0};
+    struct bytes opened[TELEMETRY_SETTINGS_SECRET_HEADERS_MAX_ITEMS] = {{0}};
+    struct effect_telemetry told = {
+        .settings = telemetry_rows_settings(t->state, &mem),
+        .node = c->self,
+        .host = node_name(&c->catalog, &c->self),
+        .cluster = t->post->cluster,
+        .cluster_name = wire_text_clip(c->cluster_name, EFFECT_TELEMETRY_CLUSTER_NAME_MAX),
+        .version = wire_text_clip(e->version, EFFECT_TELEMETRY_VERSION_MAX)};
+    bool on = telemetry_rules_sinks(&told.settings) != 0;
+    const char *why = on ? open_secrets(&told, opened, c, t, &mem) : NULL;
+
+    if (why)
+        told.problem = wire_text_make(&mem, bytes_str(why), EFFECT_TELEMETRY_PROBLEM_MAX);
+    uint64_t hash = on ? hash_of(&told) : 0;
+
+    if (hash != e->told_hash) {
+        effects_add(t->out, &(struct effect){.kind = EFFECT_TELEMETRY, .telemetry = told});
+        e->interval_us = (kith_time)told.settings.metrics_interval_ms * KITH_MS;
+        e->push_us = t->now_us;
+    }
+    e->told_hash = hash;
+    e->on = on;
+    e->stale = false;
+    for (uint32_t i = 0; i < told.settings.secret_headers_n; i++)
+        wipe(opened[i]);
+    arena_deinit(&mem);
+}
+
+void exporting_start(struct exporting *e, struct context *c, struct turn *t, struct bytes version)
+{
+    e->version = bytes_of(mem_copy(version.data, version.len), version.len);
+    e->published = exporting_stored(t->state, &c->self, &e->mem).exports_n > 0;
+    tell_daemon(e, c, t);
+}
+
+void exporting_deinit(struct exporting *e)
+{
+    mem_free((void *)(uintptr_t)e->version.data);
+    arena_deinit(&e->mem);
+}
+
+void exporting_row(struct exporting *e, const struct row *row)
+{
+    if (row->table == TABLE_ID_CLUSTER)
+        e->stale = e->stale || bytes_equal_str(row->key, TELEMETRY_KEY);
+    else if (row->table == TABLE_ID_SECRET || row->table == TABLE_ID_SEALING_KEY ||
+             row->table == TABLE_ID_MEMBER)
+        e->stale = e->stale || e->on;
+}
+
+/* ---- the state of the exports ---- */
+
+void exporting_take(struct exporting *e, const struct telemetry_status *status)
+{
+    arena_reset(&e->mem);
+    struct export_status *exports = arena_array(&e->mem, status->exports_n, sizeof(*exports));
+
+    for (uint32_t i = 0; i < status->exports_n; i++) {
+        exports[i] = status->exports[i];
+        exports[i].error = arena_bytes(&e->mem, exports[i].error);
+    }
+    e->status = (struct telemetry_status){.exports = exports, .exports_n = status->exports_n};
+}
+
+static struct bytes status_key(const struct ulid *node, struct arena *mem)
+{
+    return bytes_str(arena_printf(mem, TELEMETRY_KEY "/%s", ulid_text(node).s));
+}
+
+struct telemetry_status exporting_stored(const struct state *state, const struct ulid *node,
+                                         struct arena *mem)
+{
+    struct telemetry_status status;
+    struct wire_error err;
+    struct row row;
+
+    if (!state_look(state, TABLE_ID_CLUSTER, status_key(node, mem), &row) ||
+        telemetry_status_decode(&status, arena_bytes(mem, row.value), mem, &err))
+        return (struct telemetry_status){0};
+    return status;
+}
+
+static bool pushes_metrics(const struct telemetry_status *status)
+{
+    for (uint32_t i = 0; i < status->exports_n; i++) {
+        if (status->exports[i].sink == TELEMETRY_SINK_OTLP_METRICS)
+            return !status->exports[i].failing_ms;
+    }
+    return false;
+}
+
+bool exporting_reports_cluster(const struct context *c, const struct turn *t)
+{
+    const struct members *members = c->catalog.members;
+    struct arena mem = {0};
+    bool first = true;
+
+    for (const struct member *m = members_first(members); m && first;
+         m = members_next(members, m)) {
+        if (ulid_compare(&m->id, &c->self) >= 0 || !node_lives(&c->catalog, &m->id))
+            continue;
+        struct telemetry_status status = exporting_stored(t->state, &m->id, &mem);
+
+        first = !pushes_metrics(&status);
+    }
+    arena_deinit(&mem);
+    return first;
+}
+
+/* How long after the last row the next one is written; KITH_NEVER: it would be the same. */
+static kith_time row_delay(const struct telemetry_status *old, const struct telemetry_status *now)
+{
+    kith_time delay_us = KITH_NEVER;
+
+    if (old->exports_n != now->exports_n)
+        return EXPORTING_STATE_US;
+    for (uint32_t i = 0; i < now->exports_n; i++) {
+        const struct export_status *a = &old->exports[i], *b = &now->exports[i];
+
+        if (a->sink != b->sink || a->delivered != b->delivered || a->failing_ms != b->failing_ms ||
+            !a->dropped != !b->dropped)
+            return EXPORTING_STATE_US;
+        if (a->sent != b->sent || a->dropped != b->dropped || !bytes_equal(a->error, b->error))
+            delay_us = EXPORTING_COUNTS_US;
+    }
+    return delay_us;
+}
+
+static bool may_return(const struct member *m)
+{
+    return m && !m->forgotten && m->state != MEMBER_STATE_LEFT;
+}
+
+/* A host that is gone cannot delete its own row. The age protects a host whose member row has not arrived yet. */
+static void delete_orphan(struct context *c, struct turn *t, struct arena *mem)
+{
+    struct bytes prefix = bytes_str(TELEMETRY_KEY "/");
+    struct ulid node;
+
+    for (const struct row *row = state_first(t->state, TABLE_ID_CLUSTER, prefix); row;
+         row = state_next(t->state, row, prefix)) {
+        if (ulid_parse(&node, bytes_of(row->key.data + prefix.len, row->key.len - prefix.len)) ||
+            may_return(members_get(c->catalog.members, &node)) ||
+            t->wall_us - exporting_stored(t->state, &node, mem).at_ms * KITH_MS < ORPHAN_US)
+            continue;
+        (void)context_delete(c, t, TABLE_ID_CLUSTER, status_key(&node, mem), /* major= */ 0);
+        return;
+    }
+}
+
+/* A write that fails is repeated by a later look. */
+static void publish_status(struct exporting *e, struct context *c, struct turn *t)
+{
+    struct arena mem = {0};
+    struct buf value = {0};
+    struct telemetry_status old = exporting_stored(t->state, &c->self, &mem), now = e->status;
+    kith_time delay_us = row_delay(&old, &now);
+
+    e->published = old.exports_n || now.exports_n;
+    if (delay_us != KITH_NEVER && (!e->written_us || t->now_us - e->written_us >= delay_us)) {
+        now.at_ms = t->wall_us / KITH_MS;
+        telemetry_status_encode(&value, &now);
+        if (now.exports_n)
+            (void)context_put(c, t, TABLE_ID_CLUSTER, status_key(&c->self, &mem), buf_bytes(&value),
+                              /* major= */ 0);
+        else
+            (void)context_delete(c, t, TABLE_ID_CLUSTER, status_key(&c->self, &mem),
+                                 /* major= */ 0);
+        e->written_us = t->now_us;
+        delete_orphan(c, t, &mem);
+    }
+    buf_deinit(&value);
+    arena_deinit(&mem);
+}
+
+bool exporting_look(struct exporting *e, struct context *c, struct turn *t)
+{
+    if (e->stale)
+        tell_daemon(e, c, t);
+    if (e->status.exports_n || (!e->on && e->published))
+        publish_status(e, c, t);
+    if (!e->on || !e->interval_us || t->now_us < e->push_us)
+        return false;
+    e->push_us += e->interval_us;
+    if (e->push_us < t->now_us) /* pushes that were missed are not made up for */
+        e->push_us = t->now_us;
+    return true;
+}

@@ -1,0 +1,66 @@
+#include "core/flags/flag_tally.h"
+
+_Static_assert(FLAG_ARM_TOOK_MAX_ITEMS == HISTOGRAM_BUCKETS, "an arm holds a histogram");
+
+static void add_scores(struct flag_tally *t, const struct flag_arm *arm)
+{
+    t->scores += arm->scores;
+    t->sum = (int64_t)((uint64_t)t->sum + (uint64_t)arm->sum); /* of other hosts: may be anything */
+    t->squares_low += arm->squares_low;
+    t->squares_high += arm->squares_high + (t->squares_low < arm->squares_low);
+}
+
+void flag_tally_count(struct flag_tally *t, const struct flag_report *r)
+{
+    if (r->scored)
+        add_scores(t, &(struct flag_arm){.scores = 1,
+                                         .sum = r->score,
+                                         .squares_low = (uint64_t)(r->score * r->score)});
+    if (r->scored && !r->failed && !r->took_us)
+        return;
+    t->requests++;
+    t->errors += r->failed;
+    if (r->took_us)
+        histogram_add(&t->took, r->took_us < KITH_HOUR ? (kith_time)r->took_us : KITH_HOUR);
+}
+
+void flag_tally_add(struct flag_tally *t, const struct flag_arm *arm)
+{
+    t->requests += arm->requests;
+    t->errors += arm->errors;
+    for (uint32_t i = 0; i < arm->took_n; i++) {
+        uint32_t room = UINT32_MAX - t->took.bucket[i];
+        uint32_t more = arm->took[i] < room ? arm->took[i] : room;
+
+        t->took.bucket[i] += more;
+        t->took.count += more;
+    }
+    add_scores(t, arm);
+}
+
+void flag_tally_fade(struct flag_tally *t)
+{
+    t->requests /= 2;
+    t->errors /= 2;
+    t->took.count = 0;
+    for (uint32_t i = 0; i < HISTOGRAM_BUCKETS; i++) {
+        t->took.bucket[i] /= 2;
+        t->took.count += t->took.bucket[i];
+    }
+}
+
+struct flag_arm flag_tally_arm(const struct flag_tally *t)
+{
+    uint32_t n = HISTOGRAM_BUCKETS;
+
+    while (n && !t->took.bucket[n - 1])
+        n--;
+    return (struct flag_arm){.requests = t->requests,
+                             .errors = t->errors,
+                             .took = t->took.bucket,
+                             .took_n = n,
+                             .scores = t->scores,
+                             .sum = t->sum,
+                             .squares_high = t->squares_high,
+                             .squares_low = t->squares_low};
+}

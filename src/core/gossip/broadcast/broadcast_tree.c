@@ -1,0 +1,408 @@
+#include "core/gossip/broadcast/broadcast_tree.h"
+#include "core/gossip/common/core.h"
+
+/* How long a new round waits for the parent's word when it came another way. */
+#define PARENT_GRACE (2 * KITH_SEC)
+/* A shorter way found within a round is told after this: more may come. */
+#define TELL_LATER (50 * KITH_MS)
+/* A way has to be shorter by an eighth to change the parent. */
+#define SHORTER(a, b) ((a) < (b) - (b) / 8)
+/* The other side of a younger link may not hear this peer's PUB yet: it is told on the connection too. */
+#define YOUNG_LINK (5 * KITH_SEC)
+/* Of a distance; a larger one is a mistake. */
+#define DISTANCE_MAX ((uint64_t)KITH_MIN)
+/* A root's member row may be so many incarnations late. */
+#define INCARNATIONS_AHEAD 1024
+
+/* ---- the choice of a root ---- */
+
+/*
+ * Finds a better root for the tree (broadcast_tree.h): a member that is nearer to the others. The members that probe
+ * this peer or are probed by it serve as a sample, since the rings are random. Probes carry their coordinates
+ * (coordinates.h), so no request is needed. Each is rated by its mean distance to the rest of the sample, and one that
+ * is a quarter better than this peer is chosen.
+ */
+
+/* Of fewer places a mean says nothing. */
+#define PEERS_MIN 6
+
+static uint64_t mean_us(const struct coord *place, const struct coordinates_peer *peers, size_t n)
+{
+    uint64_t sum_us = 0;
+    for (size_t i = 0; i < n; i++)
+        sum_us += vivaldi_rtt_us(place, &peers[i].place);
+    return sum_us / n;
+}
+
+/* False: none of them is, or too few places are known yet. */
+static bool root_choice_better(const struct core *core, struct turn *t, struct ulid *ret)
+{
+    struct coordinates_peer peers[COORDINATES_PEERS_MAX];
+    size_t n = coordinates_peers(core->atlas, peers);
+    struct coord own = coordinates_place(core->atlas, t->state, &core->self);
+    if (n < PEERS_MIN || !vivaldi_is_known(&own))
+        return false;
+    uint64_t own_us = mean_us(&own, peers, n), best_us = own_us - own_us / 4;
+    bool found = false;
+    for (size_t i = 0; i < n; i++) {
+        /* To itself the way is no way: as many others count as for this peer. */
+        uint64_t us = mean_us(&peers[i].place, peers, n) * n / (n - 1);
+        if (us >= best_us || !core_alive(core, &peers[i].id))
+            continue;
+        best_us = us;
+        *ret = peers[i].id;
+        found = true;
+    }
+    return found;
+}
+
+/* ---- the tree ---- */
+
+void broadcast_tree_init(struct broadcast_tree *tr, struct core *core,
+                         const struct neighbours *links)
+{
+    *tr = (struct broadcast_tree){.core = core,
+                                  .links = links,
+                                  .parent = -1,
+                                  .told_us = BROADCAST_TREE_FAR,
+                                  .choose_us = KITH_NEVER,
+                                  .beacon_us = KITH_NEVER,
+                                  .publish_us = KITH_NEVER};
+}
+
+void broadcast_tree_start(struct broadcast_tree *tr, struct turn *t)
+{
+    broadcast_tree_init(tr, tr->core, tr->links);
+    tr->beacon_us = t->now_us + (kith_time)rng_below(t->rng, (uint64_t)KITH_SEC);
+}
+
+void broadcast_tree_stop(struct broadcast_tree *tr)
+{
+    broadcast_tree_init(tr, tr->core, tr->links);
+}
+
+uint32_t broadcast_tree_eager(const struct broadcast_tree *tr)
+{
+    uint32_t eager = 0;
+    for (int i = 0; i < NEIGHBOURS_MAX; i++) {
+        if (neighbours_has(tr->links, i) &&
+            (ulid_is_zero(&tr->root) || i == tr->parent || tr->hops[i].child))
+            eager |= 1u << i;
+    }
+    return eager;
+}
+
+/* ---- telling ---- */
+
+static void encode(const struct broadcast_tree *tr, struct buf *out)
+{
+    struct beacon b = {.root = tr->root,
+                       .round = tr->round,
+                       .distance_us = tr->distance_us,
+                       .term = tr->term,
+                       .heir = tr->heir};
+    if (tr->parent >= 0)
+        b.parent = tr->links->slots[tr->parent].id;
+    beacon_encode(out, &b);
+}
+
+static void tell(const struct broadcast_tree *tr, struct turn *t, int slot)
+{
+    struct buf payload = {0};
+    encode(tr, &payload);
+    neighbours_send(tr->links, t, slot, WIRE_BEACON, buf_bytes(&payload));
+    buf_deinit(&payload);
+}
+
+static bool is_young(const struct broadcast_tree *tr, const struct turn *t, int slot)
+{
+    return t->now_us - tr->links->slots[slot].since_us < YOUNG_LINK;
+}
+
+static void publish(struct broadcast_tree *tr, struct turn *t)
+{
+    struct buf payload = {0};
+    encode(tr, &payload);
+    tr->publish_us = KITH_NEVER;
+    if (tr->distance_us < tr->told_us)
+        tr->told_us = tr->distance_us;
+    post_publish(t->post, t->out, WIRE_BEACON, buf_bytes(&payload));
+    for (int i = 0; i < NEIGHBOURS_MAX; i++) {
+        if (neighbours_has(tr->links, i) && is_young(tr, t, i))
+            neighbours_send(tr->links, t, i, WIRE_BEACON, buf_bytes(&payload));
+    }
+    buf_deinit(&payload);
+}
+
+/* ---- choosing ---- */
+
+static uint64_t through(const struct broadcast_tree *tr, int slot)
+{
+    uint64_t step_us = (uint64_t)(neighbours_rtt_us(tr->links, slot) / 2 + BROADCAST_TREE_HOP);
+    return tr->hops[slot].distance_us + step_us;
+}
+
+/* The neighbour through which the root is nearest in this round; -1: none told of it. `below`: only
+ * those that are nearer to the root than this. None whose own way leads through this peer, or that lost its own. */
+static int nearest(const struct broadcast_tree *tr, const struct ulid *root, uint64_t round,
+                   uint64_t below)
+{
+    int best = -1;
+    for (int i = 0; i < NEIGHBOURS_MAX; i++) {
+        const struct broadcast_tree_hop *h = &tr->hops[i];
+        if (!neighbours_has(tr->links, i) || !ulid_equal(&h->root, root) || h->round != round ||
+            h->distance_us >= below || h->child)
+            continue;
+        if (best < 0 || through(tr, i) < through(tr, best))
+            best = i;
+    }
+    return best;
+}
+
+static void begin_round(struct broadcast_tree *tr, struct turn *t)
+{
+    bool looks = !tr->named || tr->begun % BROADCAST_TREE_SEARCH_EVERY == 0;
+    tr->root = tr->core->self;
+    tr->heir = (struct ulid){{0}};
+    if (tr->begun++ > 0 && looks && root_choice_better(tr->core, t, &tr->heir))
+        tr->core->counts.tree_heirs++;
+    /* Above all of an earlier run: the incarnation is. */
+    uint64_t least = state_incarnation(t->state) << 32;
+    tr->round = (tr->round > least ? tr->round : least) + 1;
+    tr->distance_us = tr->told_us = 0;
+    tr->parent = -1;
+    tr->round_us = t->now_us;
+    tr->choose_us = KITH_NEVER;
+    tr->beacon_us = t->now_us + BROADCAST_TREE_ROUND;
+    publish(tr, t);
+}
+
+static void take_over(struct broadcast_tree *tr, struct turn *t, bool named)
+{
+    tr->named = named;
+    tr->begun = 0;
+    tr->term++;
+    begin_round(tr, t);
+}
+
+static void set_parent(struct broadcast_tree *tr, int slot)
+{
+    if (tr->parent != slot)
+        tr->core->counts.tree_parents++;
+    tr->parent = slot;
+    tr->distance_us = through(tr, slot);
+}
+
+/* The parent went, or has no way itself. Another that is nearer to the root than this peer ever said it was takes its
+ * place. Else there is no way in this round, and those below must hear of it, who may have others; the payloads
+ * go by anybody who seems to have one. */
+static void lose_parent(struct broadcast_tree *tr, struct turn *t)
+{
+    tr->parent = -1;
+    int other = nearest(tr, &tr->root, tr->round, tr->told_us);
+    if (other >= 0) {
+        set_parent(tr, other);
+    } else {
+        tr->parent = nearest(tr, &tr->root, tr->round, BROADCAST_TREE_FAR);
+        tr->distance_us = BROADCAST_TREE_FAR;
+        tr->core->counts.tree_cuts++;
+    }
+    publish(tr, t);
+}
+
+static void adopt(struct broadcast_tree *tr, struct turn *t, const struct ulid *root,
+                  uint64_t round)
+{
+    int slot = nearest(tr, root, round, BROADCAST_TREE_FAR);
+    if (slot < 0)
+        return;
+    tr->root = *root;
+    tr->term = tr->hops[slot].term;
+    tr->heir = tr->hops[slot].heir;
+    tr->round = round;
+    tr->round_us = t->now_us;
+    tr->choose_us = KITH_NEVER;
+    tr->begun = 0;
+    tr->told_us = BROADCAST_TREE_FAR;
+    if (ulid_equal(&tr->heir, &tr->core->self)) {
+        take_over(tr, t, /* named= */ true);
+        return;
+    }
+    /* The parent stays unless another is clearly nearer. */
+    if (tr->parent >= 0 && tr->hops[tr->parent].round == round &&
+        ulid_equal(&tr->hops[tr->parent].root, root) && !tr->hops[tr->parent].child &&
+        !SHORTER(through(tr, slot), through(tr, tr->parent)))
+        slot = tr->parent;
+    set_parent(tr, slot);
+    publish(tr, t);
+}
+
+/* The newest round of the present root that any neighbour told of. */
+static uint64_t newest_round(const struct broadcast_tree *tr)
+{
+    uint64_t round = tr->round;
+    for (int i = 0; i < NEIGHBOURS_MAX; i++) {
+        if (neighbours_has(tr->links, i) && ulid_equal(&tr->hops[i].root, &tr->root) &&
+            tr->hops[i].round > round)
+            round = tr->hops[i].round;
+    }
+    return round;
+}
+
+static bool is_lost(const struct broadcast_tree *tr, const struct turn *t)
+{
+    return ulid_is_zero(&tr->root) ||
+           t->now_us - tr->round_us >= BROADCAST_TREE_LOST + tr->core->allowance_us ||
+           (!core_alive(tr->core, &tr->root) && !ulid_equal(&tr->root, &tr->core->self));
+}
+
+/* Within the round: is the way through this neighbour a shorter one? */
+static void improve(struct broadcast_tree *tr, struct turn *t, int slot)
+{
+    uint64_t before = tr->distance_us;
+    if (tr->hops[slot].distance_us >= tr->told_us)
+        return;
+    if (slot == tr->parent && before < BROADCAST_TREE_FAR)
+        tr->distance_us = through(tr, slot) < before ? through(tr, slot) : before;
+    else if (SHORTER(through(tr, slot), before))
+        set_parent(tr, slot);
+    if (tr->distance_us != before)
+        tr->publish_us = kith_time_min(tr->publish_us, t->now_us + TELL_LATER);
+}
+
+/* The incarnation from which a root numbers its rounds. */
+static uint64_t incarnation_of(uint64_t round)
+{
+    return round >> 32;
+}
+
+/* Some neighbour told of a later life of the root. */
+static bool is_outlived(const struct broadcast_tree *tr, const struct beacon *b)
+{
+    for (int i = 0; i < NEIGHBOURS_MAX; i++) {
+        if (neighbours_has(tr->links, i) && ulid_equal(&tr->hops[i].root, &b->root) &&
+            incarnation_of(tr->hops[i].round) > incarnation_of(b->round))
+            return true;
+    }
+    return false;
+}
+
+/* Far above the root's incarnation is no round. Below is one of a former life, whose term may be above that of the
+ * present one: with a third root between them each would give way to the next, for ever. */
+static bool is_possible(const struct broadcast_tree *tr, const struct beacon *b)
+{
+    const struct member *m = members_get(tr->core->members, &b->root);
+    uint64_t incarnation = incarnation_of(b->round);
+    return !ulid_equal(&b->root, &tr->core->self) && core_alive(tr->core, &b->root) &&
+           incarnation >= m->incarnation && incarnation <= m->incarnation + INCARNATIONS_AHEAD &&
+           !is_outlived(tr, b);
+}
+
+/* Of two roots that both live. */
+static bool outranks(const struct broadcast_tree *tr, const struct beacon *b)
+{
+    return b->term > tr->term || (b->term == tr->term && ulid_compare(&b->root, &tr->root) < 0);
+}
+
+static void hear(struct broadcast_tree *tr, struct turn *t, int slot, const struct beacon *b)
+{
+    bool other = !ulid_equal(&b->root, &tr->root);
+    if (!is_possible(tr, b))
+        return;
+    if (other) {
+        if (is_lost(tr, t) || outranks(tr, b))
+            adopt(tr, t, &b->root, b->round);
+    } else if (b->round > tr->round) {
+        if (slot == tr->parent || tr->distance_us == BROADCAST_TREE_FAR)
+            adopt(tr, t, &b->root, b->round);
+        else if (tr->choose_us == KITH_NEVER)
+            tr->choose_us = t->now_us + PARENT_GRACE + tr->core->allowance_us / 4;
+    } else if (b->round == tr->round) {
+        improve(tr, t, slot);
+    }
+}
+
+bool broadcast_tree_receive(struct broadcast_tree *tr, struct turn *t, const struct incoming *in,
+                            int slot)
+{
+    struct beacon b;
+    struct wire_error err;
+    if (in->envelope->kind == WIRE_PRUNE) {
+        if (slot >= 0)
+            tr->hops[slot].child = false;
+        return true;
+    }
+    if (in->envelope->kind != WIRE_BEACON)
+        return false;
+    if (beacon_decode(&b, in->payload, /* mem= */ NULL, &err) != 0) {
+        refusal_log_refuse(&tr->core->refusal_log, t, REFUSAL_PAYLOAD, in->from, "%s: %s",
+                           err.field, err.why);
+        return true;
+    }
+    bool possible = b.distance_us <= DISTANCE_MAX || b.distance_us == BROADCAST_TREE_FAR;
+    if (slot < 0 || !possible || tr->beacon_us == KITH_NEVER)
+        return true;
+    struct broadcast_tree_hop *h = &tr->hops[slot];
+    h->child = ulid_equal(&b.parent, &tr->core->self);
+    h->root = b.root;
+    h->heir = b.heir;
+    h->term = b.term;
+    h->round = b.round;
+    h->distance_us = b.distance_us;
+    if (slot == tr->parent && (h->child || h->distance_us == BROADCAST_TREE_FAR))
+        lose_parent(tr, t);
+    else
+        hear(tr, t, slot, &b);
+    return true;
+}
+
+/* ---- links ---- */
+
+void broadcast_tree_gone(struct broadcast_tree *tr, struct turn *t, int slot)
+{
+    tr->hops[slot] = (struct broadcast_tree_hop){0};
+    if (slot == tr->parent)
+        lose_parent(tr, t);
+}
+
+void broadcast_tree_made(struct broadcast_tree *tr, struct turn *t, int slot)
+{
+    tr->hops[slot] = (struct broadcast_tree_hop){0};
+    if (!ulid_is_zero(&tr->root))
+        tell(tr, t, slot);
+}
+
+/* ---- time ---- */
+
+static bool is_lowest(const struct broadcast_tree *tr)
+{
+    const struct member *m = members_first(tr->core->members);
+    for (; m && ulid_compare(&m->id, &tr->core->self) < 0; m = members_next(tr->core->members, m)) {
+        if (core_alive(tr->core, &m->id))
+            return false;
+    }
+    return true;
+}
+
+void broadcast_tree_time(struct broadcast_tree *tr, struct turn *t)
+{
+    if (t->now_us >= tr->choose_us) {
+        tr->choose_us =
+            KITH_NEVER; /* also when whoever told of the new round has lost its way meanwhile */
+        adopt(tr, t, &tr->root, newest_round(tr));
+    }
+    if (t->now_us >= tr->publish_us)
+        publish(tr, t);
+    if (t->now_us < tr->beacon_us)
+        return;
+    tr->beacon_us = t->now_us + BROADCAST_TREE_ROUND;
+    if (ulid_equal(&tr->root, &tr->core->self))
+        begin_round(tr, t);
+    else if (is_lost(tr, t) && is_lowest(tr))
+        take_over(tr, t, /* named= */ false);
+}
+
+kith_time broadcast_tree_deadline(const struct broadcast_tree *tr)
+{
+    return kith_time_min(kith_time_min(tr->choose_us, tr->publish_us), tr->beacon_us);
+}

@@ -1,0 +1,87 @@
+#ifndef KITH_GOSSIP_BROADCAST_TREE_H
+#define KITH_GOSSIP_BROADCAST_TREE_H
+/*
+ * Chooses the overlay links that carry payloads: one shared spanning tree of shortest paths from a root, so that a
+ * payload reaches each peer once.
+ *
+ * Every BROADCAST_TREE_ROUND the root publishes a beacon with the round number and the distance 0. A peer that learns
+ * of a new round chooses as its parent the neighbour with the shortest path to the root (the neighbour's reported
+ * distance plus half its smallest round trip). It then publishes its own beacon, which names the parent, so a parent
+ * learns its children. A link is eager if it leads to the parent or to a child. Within a round a peer moves only to a
+ * parent that is nearer to the root than the distance that the peer itself has reported, so parents never form a cycle
+ * (Perkins and Bhagwat, 1994: DSDV; Garcia-Luna-Aceves, 1993). If a new round arrives through another neighbour, the
+ * peer waits briefly for its parent, so that a delayed beacon changes nothing.
+ *
+ * A peer that loses its parent and has no such neighbour reports that (BROADCAST_TREE_FAR) to the peers below it, which
+ * may have one. Until the next round it attaches to any neighbour that seems to have a path. That link carries
+ * payloads, but no distances.
+ *
+ * At first, and when the root is lost, the root is the live member with the lowest id. A central root gives short
+ * paths, so a root searches for a member that is nearer to the others and names it as its heir in a
+ * beacon. The heir starts rounds with the next term. Of two roots the one with the higher term wins, and with equal
+ * terms the one with the lower id.
+ *
+ * Plumtree (Leitao, Pereira, Rodrigues, 2007) builds the tree from the payloads themselves, but with several origins
+ * each prunes links that another needs. Its lazy links and pulls (broadcast.h) deliver wherever the tree is broken.
+ *
+ * Until the first beacon arrives, all links are eager.
+ */
+#include "core/gossip/overlay/neighbours.h"
+
+#define BROADCAST_TREE_ROUND (5 * KITH_SEC)
+/* The root is lost after so long without a new round, and any other will do until the next. */
+#define BROADCAST_TREE_LOST (16 * KITH_SEC)
+/* The distance of whoever has no way. */
+#define BROADCAST_TREE_FAR UINT64_MAX
+/* What each hop counts beside its way: where packets are lost every hop may cost a retransmission. */
+#define BROADCAST_TREE_HOP (10 * KITH_MS)
+/* A root looks for a better one in each round; one that was named as better, in one of so many rounds, since the
+ * whole tree changes. */
+#define BROADCAST_TREE_SEARCH_EVERY 60
+
+/* What a neighbour told last. */
+struct broadcast_tree_hop {
+    struct ulid root, heir;
+    uint32_t term;
+    uint64_t round, distance_us;
+    bool child; /* it chose this peer for its parent */
+};
+
+struct broadcast_tree {
+    struct core *core;
+    const struct neighbours *links; /* borrowed */
+    struct broadcast_tree_hop hops[NEIGHBOURS_MAX];
+    struct ulid root; /* zero: none is known */
+    struct ulid heir; /* that the root named; zero */
+    uint32_t term;
+    uint64_t round;
+    uint64_t distance_us; /* BROADCAST_TREE_FAR: there is no way, `parent` is for payloads only */
+    uint64_t told_us;     /* the smallest distance that was published in this round */
+    bool named;           /* it is root because the former one said so */
+    uint32_t begun;       /* rounds as root, in a row */
+    int parent;           /* slot; -1: this peer is the root, or none is known */
+    kith_time round_us;   /* when the newest round was heard of */
+    kith_time choose_us;  /* a new round waits for the parent until then; KITH_NEVER */
+    kith_time beacon_us;  /* next round, or next look whether this peer is the root */
+    kith_time publish_us; /* KITH_NEVER: nothing new to tell */
+};
+
+void broadcast_tree_init(struct broadcast_tree *tr, struct core *core,
+                         const struct neighbours *links);
+void broadcast_tree_start(struct broadcast_tree *tr, struct turn *t);
+void broadcast_tree_stop(struct broadcast_tree *tr);
+
+/* A slot's neighbour went, or another came. */
+void broadcast_tree_gone(struct broadcast_tree *tr, struct turn *t, int slot);
+void broadcast_tree_made(struct broadcast_tree *tr, struct turn *t, int slot);
+
+/* beacon and prune of the neighbour in this slot. False: another kind. */
+bool broadcast_tree_receive(struct broadcast_tree *tr, struct turn *t, const struct incoming *in,
+                            int slot);
+
+uint32_t broadcast_tree_eager(const struct broadcast_tree *tr); /* slots, as bits */
+
+void broadcast_tree_time(struct broadcast_tree *tr, struct turn *t);
+kith_time broadcast_tree_deadline(const struct broadcast_tree *tr);
+
+#endif

@@ -1,0 +1,26 @@
+#ifndef KITH_GOSSIP_CAST_QUEUE_H
+#define KITH_GOSSIP_CAST_QUEUE_H
+/*
+ * The broadcasts that wait to be forwarded to one neighbour, so that they share a frame. Encrypting and sending a frame
+ * costs several times as much as merging the row that a typical broadcast has.
+ */
+#include "core/gossip/overlay/neighbours.h"
+
+#define CAST_QUEUE_BYTES CASTS_PAYLOADS_MAX
+
+/* Zero-initialized, it is empty. It holds memory only while it is not. */
+struct cast_queue {
+    struct buf payloads; /* one after the other */
+    uint32_t lengths[CASTS_PAYLOADS_MAX_ITEMS];
+    uint32_t count;
+};
+
+/* Appends an encoded `cast`. If that would exceed the limits of a frame, the queue is sent first. */
+void cast_queue_add(struct cast_queue *q, const struct neighbours *links, struct turn *t, int slot,
+                    struct bytes payload);
+/* Empties the queue: a single broadcast goes as `cast`, and several as `casts`. */
+void cast_queue_send(struct cast_queue *q, const struct neighbours *links, struct turn *t,
+                     int slot);
+void cast_queue_clear(struct cast_queue *q);
+
+#endif

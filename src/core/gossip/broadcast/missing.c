@@ -1,0 +1,141 @@
+#include "core/gossip/broadcast/missing.h"
+
+/* Of one broadcast, until it is left to repair. */
+#define PULLS_MAX 6
+/* A pull is answered in a round trip or, with one loss, so much later; else another is asked. Each one is a copy
+ * in the end, so the next ones wait twice as long. */
+#define PULL_MORE (300 * KITH_MS)
+/* A round trip between overloaded hosts waits so often for a CPU. */
+#define PULL_LAGS 3
+
+struct missing_cast *missing_find(struct missing *m, const struct cast_id *id)
+{
+    for (uint32_t i = 0; i < m->count; i++) {
+        if (m->items[i].id.seq == id->seq && ulid_equal(&m->items[i].id.origin, &id->origin))
+            return &m->items[i];
+    }
+    return NULL;
+}
+
+void missing_drop(struct missing *m, struct missing_cast *l)
+{
+    *l = m->items[--m->count];
+}
+
+bool missing_add(struct missing *m, const struct cast_id *id, int slot, kith_time now_us,
+                 kith_time due_us)
+{
+    struct missing_cast *l = missing_find(m, id);
+    if (!l) {
+        if (m->count == MISSING_MAX) {
+            return false;
+        }
+        l = &m->items[m->count++];
+        *l = (struct missing_cast){.id = *id, .since_us = now_us, .due_us = KITH_NEVER};
+    }
+    l->announced |= 1u << slot;
+    l->due_us = kith_time_min(l->due_us, due_us);
+    m->due_us = kith_time_min(m->due_us, l->due_us);
+    return true;
+}
+
+/* The largest recent lag counts. It is forgotten when no similar one has followed for twice as long. */
+void missing_saw_lag(struct missing *m, kith_time lag_us, kith_time now_us)
+{
+    lag_us = kith_time_min(lag_us, MISSING_LAG_MAX);
+    if (now_us >= m->lag_until_us || lag_us > m->lag_us)
+        m->lag_us = lag_us;
+    if (2 * lag_us >= m->lag_us)
+        m->lag_until_us = now_us + 2 * m->lag_us;
+}
+
+static void wait_for_the_tree(const struct missing *m, const struct core *core,
+                              struct missing_cast *l)
+{
+    kith_time until_us = kith_time_min(l->since_us + 2 * m->lag_us, m->lag_until_us);
+    kith_time cpu_until_us = l->since_us + PULL_LAGS * core->lag_us;
+
+    if (cpu_until_us > until_us)
+        until_us = cpu_until_us;
+    if (l->pulls == 0 && until_us > l->due_us)
+        l->due_us = until_us;
+}
+
+static void wait_for_budget(struct missing *m, struct missing_cast *l, kith_time now_us)
+{
+    static const struct token_rate rate = {MISSING_SURGE_PULLS, MISSING_SURGE_BURST};
+
+    if (l->due_us <= now_us &&
+        !token_bucket_take(&m->surge_pulls, rate, now_us, 1, /* reserve_permille= */ 0))
+        l->due_us = now_us - now_us % KITH_SEC + KITH_SEC; /* all that wait share a wake-up */
+}
+
+/* The nearest that announced it and was not asked yet; when all were, they are asked again. */
+static int whom_to_ask(const struct neighbours *links, struct missing_cast *l)
+{
+    int best = -1;
+    if ((l->announced & ~l->asked) == 0)
+        l->asked = 0;
+    for (int i = 0; i < NEIGHBOURS_MAX; i++) {
+        if ((l->announced & ~l->asked & 1u << i) && neighbours_has(links, i) &&
+            (best < 0 || neighbours_rtt_us(links, i) < neighbours_rtt_us(links, best)))
+            best = i;
+    }
+    return best;
+}
+
+static void send_grafts(struct core *core, const struct neighbours *links, struct turn *t, int slot,
+                        const struct cast_id *ids, uint32_t n)
+{
+    struct graft graft = {.ids = ids, .ids_n = n};
+    struct buf payload = {0};
+    graft_encode(&payload, &graft);
+    neighbours_send(links, t, slot, WIRE_GRAFT, buf_bytes(&payload));
+    buf_deinit(&payload);
+    core->counts.grafts_sent += n;
+}
+
+void missing_pull(struct missing *m, struct core *core, const struct neighbours *links,
+                  struct turn *t)
+{
+    struct cast_id ids[NEIGHBOURS_MAX][GRAFT_IDS_MAX_ITEMS];
+    uint32_t n[NEIGHBOURS_MAX] = {0};
+    m->due_us = KITH_NEVER;
+    for (uint32_t i = 0; i < m->count;) {
+        struct missing_cast *l = &m->items[i];
+        wait_for_the_tree(m, core, l);
+        if (core_is_surging(core, t->now_us))
+            wait_for_budget(m, l, t->now_us);
+        int slot = l->due_us <= t->now_us ? whom_to_ask(links, l) : -1;
+        if (t->now_us - l->since_us > MISSING_AGE_MAX ||
+            (l->due_us <= t->now_us && (slot < 0 || l->pulls == PULLS_MAX))) {
+            core->counts.payloads_missed++;
+            missing_drop(m, l);
+            continue;
+        }
+        if (slot >= 0) {
+            if (n[slot] < GRAFT_IDS_MAX_ITEMS)
+                ids[slot][n[slot]++] = l->id;
+            l->asked |= 1u << slot;
+            l->due_us = t->now_us + neighbours_rtt_us(links, slot) * 3 / 2 +
+                        (PULL_MORE << l->pulls) + PULL_LAGS * core->lag_us;
+            l->pulls++;
+        }
+        m->due_us = kith_time_min(m->due_us, l->due_us);
+        i++;
+    }
+    for (int i = 0; i < NEIGHBOURS_MAX; i++) {
+        if (n[i] > 0)
+            send_grafts(core, links, t, i, ids[i], n[i]);
+    }
+}
+
+void missing_gone(struct missing *m, int slot)
+{
+    uint32_t others = ~(1u << slot);
+
+    for (uint32_t i = 0; i < m->count; i++) {
+        m->items[i].announced &= others;
+        m->items[i].asked &= others;
+    }
+}

@@ -1,0 +1,51 @@
+#ifndef KITH_GOSSIP_MISSING_H
+#define KITH_GOSSIP_MISSING_H
+/*
+ * Broadcasts that were announced and have not arrived. After its timeout each is requested from the nearest neighbour
+ * that announced it. After several attempts it is counted and left to repair.
+ *
+ * On overloaded hosts, announcements overtake the payloads that are queued in the tree. Pulling those doubles the load
+ * that caused the queue. So while payloads keep arriving late, the first pull waits for twice their lag. During a
+ * surge (gossip_surge()) pulls also have a budget, which is enough for what is lost and too small for a backlog.
+ */
+#include "core/gossip/broadcast/broadcast.h"
+#include "core/gossip/overlay/neighbours.h"
+#include "lib/base/token_bucket.h"
+
+#define MISSING_MAX         256
+#define MISSING_LAG_MAX     (2 * KITH_SEC)
+#define MISSING_AGE_MAX     BROADCAST_KEEP_US /* after that, no neighbour can answer a pull */
+#define MISSING_SURGE_PULLS 5                 /* a second */
+#define MISSING_SURGE_BURST 32
+
+struct missing_cast {
+    struct cast_id id;
+    uint32_t announced, asked; /* neighbours' slots */
+    kith_time since_us;        /* the first announcement */
+    kith_time due_us;
+    uint32_t pulls;
+};
+
+struct missing {
+    struct missing_cast items[MISSING_MAX];
+    uint32_t count;
+    kith_time due_us; /* the first is; KITH_NEVER: there is none */
+    kith_time lag_us, lag_until_us;
+    struct token_bucket surge_pulls;
+};
+
+/* NULL: it is not missing. */
+struct missing_cast *missing_find(struct missing *m, const struct cast_id *id);
+/* A neighbour announced it. False: there is no room. */
+bool missing_add(struct missing *m, const struct cast_id *id, int slot, kith_time now_us,
+                 kith_time due_us);
+void missing_drop(struct missing *m, struct missing_cast *l);
+/* The tree delivered a broadcast so long after its announcement. */
+void missing_saw_lag(struct missing *m, kith_time lag_us, kith_time now_us);
+/* Asks for what is due, by a frame to each neighbour. */
+void missing_pull(struct missing *m, struct core *core, const struct neighbours *links,
+                  struct turn *t);
+/* The neighbour in this slot is none any more. */
+void missing_gone(struct missing *m, int slot);
+
+#endif

@@ -1,0 +1,25 @@
+#ifndef KITH_GOSSIP_CLONE_CHECK_H
+#define KITH_GOSSIP_CLONE_CHECK_H
+/*
+ * Detects cloned data directories: two live peers with one node id.
+ *
+ * A restart writes the member row with a new boot. If the previous boot then writes it again with a higher incarnation,
+ * both were alive at the same time, which no restart causes. The one with the later boot ULID is treated as the clone,
+ * and its frames are refused. Which one that is depends on their clocks, but every peer reaches the same decision.
+ */
+#include "lib/base/ulid.h"
+
+struct clone_check;
+
+struct clone_check *clone_check_new(void);
+void clone_check_free(struct clone_check *b);
+
+/* A member row was seen. True: it proves a clone that was not known before. */
+bool clone_check_row(struct clone_check *b, const struct ulid *id, uint64_t incarnation,
+                     const struct ulid *boot);
+
+/* This boot of this id is an intruder. */
+bool clone_check_banned(const struct clone_check *b, const struct ulid *id,
+                        const struct ulid *boot);
+
+#endif

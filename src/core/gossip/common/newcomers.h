@@ -1,0 +1,43 @@
+#ifndef KITH_GOSSIP_NEWCOMERS_H
+#define KITH_GOSSIP_NEWCOMERS_H
+/*
+ * The peers that this peer admitted recently. Until they have their own connections, it sends them all membership
+ * changes on the connection of their hello.
+ *
+ * When many hosts start together, each would otherwise open a dozen connections before it knows the members, all at the
+ * same time, and handshakes are most of the cost of a start. So a newcomer waits (NEWCOMERS_SETTLE). Meanwhile this is
+ * how it learns of all members, and how the others do through it.
+ *
+ * Only the latest NEWCOMERS_MAX are kept. A newcomer that is dropped learns a little later, from its neighbours.
+ */
+#include "core/state/turn.h"
+
+#define NEWCOMERS_MAX 128
+/* A guest hears for so long: it has settled, and what came meanwhile was compared. */
+#define NEWCOMERS_STAY (5 * KITH_SEC)
+/* A newcomer opens no lasting connections until its seed has reported no change of members for this time. */
+#define NEWCOMERS_SETTLE (400 * KITH_MS)
+/* It waits no longer than this after its admission. */
+#define NEWCOMERS_SETTLE_MAX (1200 * KITH_MS)
+
+struct newcomers {
+    struct {
+        uint64_t route;
+        uint64_t token; /* of the batch that its welcome waits for: nothing may come before it */
+        kith_time until_us;
+    } list[NEWCOMERS_MAX]; /* the oldest first */
+    uint32_t n;
+};
+
+/* Whoever is at this route was let in. `token`: what the welcome waits for. */
+void newcomers_add(struct newcomers *g, kith_time now_us, uint64_t route, uint64_t token);
+/* Whether the peer at this route was admitted after `since_us`, which is at most NEWCOMERS_STAY ago. */
+bool newcomers_has(const struct newcomers *g, uint64_t route, kith_time since_us);
+/* Are there any? Lets go of those whose time is over. */
+bool newcomers_any(struct newcomers *g, kith_time now_us);
+/* Sends `news` to all of them once this peer's own rows among it are on disk, and to whoever let this peer in
+ * itself just now; len 0: nobody did. */
+void newcomers_tell(const struct newcomers *g, struct turn *t, struct bytes news,
+                    struct bytes host_uri);
+
+#endif

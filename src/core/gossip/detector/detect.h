@@ -1,0 +1,57 @@
+#ifndef KITH_GOSSIP_DETECT_H
+#define KITH_GOSSIP_DETECT_H
+/*
+ * The failure detector.
+ *
+ * Once a second, in one tick, a peer probes the members that it observes (rings.h). A probe without
+ * a response after half of its timeout (probe_state_timeout()) is repeated on the bulk socket: one lost packet can
+ * stall a TCP connection for seconds, but rarely stalls both. After the full timeout the member is a suspect, and its
+ * observers vote (failure_quorum.h). A closed connection is a hint: the member is probed immediately with a shorter
+ * timeout, since a live process reconnects. A response ends the suspicion, however late it is. A few dead members are
+ * probed indefinitely, and a member that sends while it is considered dead is notified of that. It refutes the verdict,
+ * which is how the sides of a partition find each other again. local_health.h handles misses that are this peer's own
+ * fault. Responses also carry a digest of all rows: if two idle peers differ, they repair immediately.
+ *
+ * Peers in one arc of the ring tick at the same time of their wall clocks. A peer then sends and answers nearly all its
+ * probes in one wake-up, which costs more than the frames themselves. Clocks that differ only lose this saving.
+ *
+ * Timers: the tick, a probe's timeout, the next check for silent members, and this peer's turn to write a verdict.
+ */
+#include "core/gossip/common/core.h"
+
+#define DETECT_PERIOD KITH_SEC
+/* Chance of trying a dead member in a tick: 1 in this. */
+#define DETECT_DEAD_ONE_IN 2
+
+struct detect;
+
+struct detect *detect_new(struct core *core);
+void detect_free(struct detect *d);
+
+void detect_enter(struct detect *d, struct turn *t); /* in the cluster: the first tick is set */
+/* A member's row or state changed, or this peer's own. */
+void detect_member(struct detect *d, struct turn *t, const struct ulid *id);
+void detect_link(struct detect *d, struct turn *t, const struct event_link *link);
+
+/* At the start of each step: was there a pause? */
+void detect_wake(struct detect *d, struct turn *t);
+void detect_sample(struct detect *d, const struct event_sample *sample);
+/* An authentic frame of another member, before anything is made of what is in it. `route`: where a probe
+ * came from; 0: any other frame. */
+void detect_heard(struct detect *d, struct turn *t, const struct ulid *from, uint64_t route);
+bool detect_receive(struct detect *d, struct turn *t,
+                    const struct incoming *in); /* probe_ack, miss */
+
+/* To some, drawn at random, of those with whom a connection for probes stands; who is missed is left out. */
+void detect_tell_some(struct detect *d, struct turn *t, enum wire_kind kind, struct bytes payload,
+                      size_t some);
+
+void detect_time(struct detect *d, struct turn *t);
+kith_time detect_deadline(const struct detect *d);
+
+bool detect_suspects(const struct detect *d, const struct ulid *id);
+uint64_t detect_rtt_us(const struct detect *d, const struct ulid *id); /* 0: not measured */
+kith_time detect_overload(const struct detect *d);                     /* local_health_overload() */
+bool detect_is_alone(const struct detect *d); /* hears nobody, and considers others dead */
+
+#endif

@@ -1,0 +1,132 @@
+#include "core/gossip/detector/probe_state.h"
+
+#include "lib/base/mem.h"
+
+/* A longer round trip than the base raises it by one part in this. */
+#define BASE_FADES 64
+
+static int compare_id(const struct probe_state *a, const struct probe_state *b)
+{
+    return ulid_compare(&a->id, &b->id);
+}
+
+TREE_FUNCTIONS(probe_state_tree, probe_state, by_id, compare_id)
+
+struct probe_state *probe_state_find(struct probe_state_tree *tree, const struct ulid *id)
+{
+    struct probe_state key = {.id = *id};
+    return TREE_FIND(probe_state_tree, tree, &key);
+}
+
+struct probe_state *probe_state_get(struct probe_state_tree *tree, const struct ulid *id)
+{
+    struct probe_state *w = probe_state_find(tree, id);
+    if (!w) {
+        w = mem_alloc(sizeof(*w));
+        w->id = *id;
+        TREE_INSERT(probe_state_tree, tree, w);
+    }
+    return w;
+}
+
+struct probe_state *probe_state_first(struct probe_state_tree *tree)
+{
+    return TREE_FIRST(probe_state_tree, tree);
+}
+
+struct probe_state *probe_state_next(struct probe_state *w)
+{
+    return TREE_NEXT(probe_state_tree, /* tree= */ NULL, w);
+}
+
+void probe_state_drop(struct probe_state_tree *tree, struct probe_state *w)
+{
+    TREE_REMOVE(probe_state_tree, tree, w);
+    mem_free(w);
+}
+
+void probe_state_clear(struct probe_state_tree *tree)
+{
+    struct probe_state *w;
+    while ((w = probe_state_first(tree)))
+        probe_state_drop(tree, w);
+}
+
+void probe_state_calm(struct probe_state *w)
+{
+    w->owed_us = 0;
+    w->missed = false;
+    w->told_us = 0;
+    w->deciding = false;
+}
+
+void probe_state_hush(struct probe_state *w)
+{
+    for (size_t i = 0; i < w->seats_n; i++)
+        w->seats[i].says = SAYS_NOTHING;
+}
+
+struct seat *probe_state_seat_of(struct probe_state *w, const struct ulid *observer)
+{
+    for (size_t i = 0; i < w->seats_n; i++) {
+        if (ulid_equal(&w->seats[i].id, observer))
+            return &w->seats[i];
+    }
+    return NULL;
+}
+
+void probe_state_seat(struct probe_state *w, const struct ulid *observers, size_t n,
+                      const struct ulid *self, kith_time now_us)
+{
+    kith_time since_us = w->seats_n > 0 ? now_us : 0;
+    struct seat seats[RINGS_OBSERVERS];
+    size_t seats_n = 0;
+    for (size_t i = 0; i < n; i++) {
+        if (ulid_equal(&observers[i], self))
+            continue;
+        const struct seat *former = probe_state_seat_of(w, &observers[i]);
+        seats[seats_n++] =
+            former ? *former : (struct seat){.id = observers[i], .since_us = since_us};
+    }
+    for (size_t i = 0; i < seats_n; i++)
+        w->seats[i] = seats[i];
+    w->seats_n = seats_n;
+}
+
+void probe_state_round_trip(struct probe_state *w, kith_time rtt_us, bool standing)
+{
+    /* The least that was seen, which fades: half of the answers come undelayed even under 30 % loss. */
+    if (w->base_us == 0 || rtt_us < w->base_us)
+        w->base_us = rtt_us;
+    else
+        w->base_us += (rtt_us - w->base_us) / BASE_FADES;
+    if (!standing)
+        return;
+    if (w->srtt_us == 0) {
+        w->srtt_us = rtt_us;
+        w->rttvar_us = rtt_us / 2;
+        return;
+    }
+    kith_time off_us = rtt_us > w->srtt_us ? rtt_us - w->srtt_us : w->srtt_us - rtt_us;
+    w->rttvar_us += (off_us - w->rttvar_us) / 4;
+    w->srtt_us += (rtt_us - w->srtt_us) / 8;
+}
+
+kith_time probe_state_timeout(const struct probe_state *w, kith_time floor_us)
+{
+    if (w->base_us == 0)
+        return PROBE_STATE_TIMEOUT_FIRST * floor_us;
+    kith_time near_us = kith_time_min(floor_us + 4 * w->base_us, 2 * floor_us);
+    kith_time far_us = floor_us + 2 * w->base_us;
+    return near_us > far_us ? near_us : far_us;
+}
+
+bool probe_state_nonce_is_recent(const struct probe_state *w, uint64_t nonce)
+{
+    uint32_t n = w->probes < PROBE_STATE_NONCES ? w->probes : PROBE_STATE_NONCES;
+    for (uint32_t i = 0; i < n; i++) {
+        if (w->nonces[i] == nonce)
+            return true;
+    }
+    return false;
+}

@@ -1,0 +1,194 @@
+/*
+ * The ring is an array of pointers to ids, sorted by (hash, id). Finding is a binary search that computes the hashes,
+ * and a change moves the tail. New members wait in a small sorted list until the ring is read, or the list is full:
+ * 5,000 that arrive one after the other, as at a start, would otherwise move 50 MB.
+ */
+#include "core/gossip/detector/rings.h"
+
+#include "lib/base/mem.h"
+
+#include <string.h>
+
+#define FRESH_MAX 128
+
+struct rings {
+    const struct ulid **ring;
+    size_t count, cap;
+    const struct ulid **fresh; /* of FRESH_MAX, not on the ring yet. NULL: there are none */
+    size_t fresh_n;
+};
+
+struct rings *rings_new(void)
+{
+    return mem_alloc(sizeof(struct rings));
+}
+
+void rings_free(struct rings *r)
+{
+    mem_free(r->ring);
+    mem_free(r->fresh);
+    mem_free(r);
+}
+
+/* The finalizer of splitmix64: each bit of the input changes half of the output's. */
+static uint64_t mix(uint64_t z)
+{
+    z = (z ^ (z >> 30)) * UINT64_C(0xbf58476d1ce4e5b9);
+    z = (z ^ (z >> 27)) * UINT64_C(0x94d049bb133111eb);
+    return z ^ (z >> 31);
+}
+
+static uint64_t big_endian(const uint8_t b[8])
+{
+    uint64_t v = 0;
+    for (int i = 0; i < 8; i++)
+        v = v << 8 | b[i];
+    return v;
+}
+
+static uint64_t hash_of(const struct ulid *id)
+{
+    return mix(mix(big_endian(id->b) + UINT64_C(0x9e3779b97f4a7c15)) ^ big_endian(id->b + 8));
+}
+
+static bool before(const struct ulid *a, const struct ulid *b, uint64_t hash_b)
+{
+    uint64_t hash_a = hash_of(a);
+
+    return hash_a != hash_b ? hash_a < hash_b : ulid_compare(a, b) < 0;
+}
+
+/* Where the id is among n, or would be put. */
+static size_t find(const struct ulid *const *ids, size_t n, const struct ulid *id)
+{
+    uint64_t hash = hash_of(id);
+    size_t low = 0, high = n;
+
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+
+        if (before(ids[middle], id, hash))
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+static bool has(const struct ulid *const *ids, size_t n, const struct ulid *id)
+{
+    size_t i = find(ids, n, id);
+
+    return i < n && ulid_equal(ids[i], id);
+}
+
+/* Moves the new members onto the ring, from the last one on, so that each old one moves once. */
+static void settle(struct rings *r)
+{
+    size_t need = r->count + r->fresh_n, old_n = r->count;
+
+    if (r->fresh_n == 0)
+        return;
+    if (need > r->cap) {
+        r->cap = need + need / 8 + 16;
+        r->ring = mem_grow(r->ring, r->cap, sizeof(struct ulid *));
+    }
+    for (; r->fresh_n > 0; r->fresh_n--) {
+        const struct ulid *id = r->fresh[r->fresh_n - 1];
+        size_t at = find(r->ring, old_n, id);
+
+        memmove(r->ring + at + r->fresh_n, r->ring + at, (old_n - at) * sizeof(struct ulid *));
+        r->ring[at + r->fresh_n - 1] = id;
+        old_n = at;
+    }
+    mem_free(r->fresh);
+    r->fresh = NULL;
+    r->count = need;
+}
+
+static void insert(struct rings *r, const struct ulid *id)
+{
+    if (r->fresh_n == FRESH_MAX)
+        settle(r);
+    if (!r->fresh)
+        r->fresh = mem_grow(NULL, FRESH_MAX, sizeof(struct ulid *));
+    size_t i = find(r->fresh, r->fresh_n, id);
+
+    memmove(r->fresh + i + 1, r->fresh + i, (r->fresh_n++ - i) * sizeof(struct ulid *));
+    r->fresh[i] = id;
+}
+
+static void take_out(struct rings *r, const struct ulid *id)
+{
+    settle(r);
+    size_t i = find(r->ring, r->count, id);
+
+    memmove(r->ring + i, r->ring + i + 1, (--r->count - i) * sizeof(struct ulid *));
+}
+
+bool rings_set(struct rings *r, const struct ulid *id, bool in)
+{
+    if ((has(r->ring, r->count, id) || has(r->fresh, r->fresh_n, id)) == in)
+        return false;
+    if (in)
+        insert(r, id);
+    else
+        take_out(r, id);
+    return true;
+}
+
+size_t rings_wanted(size_t members)
+{
+    size_t k = members / RINGS_PER_OBSERVER;
+    if (k < RINGS_OBSERVERS_LEAST)
+        return RINGS_OBSERVERS_LEAST;
+    return k < RINGS_OBSERVERS ? k : RINGS_OBSERVERS;
+}
+
+uint32_t rings_arc(const struct rings *r, const struct ulid *id)
+{
+    uint32_t within_arc = UINT32_MAX;
+
+    for (size_t members = r->count + r->fresh_n; members >= (size_t)2 * RINGS_ARC; members /= 2)
+        within_arc >>= 1;
+    return (uint32_t)(hash_of(id) >> 32) & ~within_arc;
+}
+
+static bool among(const struct ulid *ids, size_t n, const struct ulid *id)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (ulid_equal(&ids[i], id))
+            return true;
+    }
+    return false;
+}
+
+size_t rings_observers(struct rings *r, const struct ulid *id, struct ulid ret[RINGS_OBSERVERS])
+{
+    settle(r);
+    size_t wanted = rings_wanted(r->count), own = find(r->ring, r->count, id), n = 0;
+
+    for (size_t i = 0; i < r->count && n < wanted; i++) {
+        const struct ulid *observer = r->ring[(own + i) % r->count];
+
+        if (!ulid_equal(observer, id))
+            ret[n++] = *observer;
+    }
+    return n;
+}
+
+size_t rings_subjects(struct rings *r, const struct ulid *id, struct ulid ret[RINGS_SUBJECTS])
+{
+    struct ulid observers[RINGS_OBSERVERS];
+
+    settle(r);
+    size_t wanted = rings_wanted(r->count), own = find(r->ring, r->count, id), n = 0;
+
+    for (size_t i = 1; i <= wanted && i < r->count; i++) {
+        const struct ulid *subject = r->ring[(own + r->count - i) % r->count];
+
+        if (among(observers, rings_observers(r, subject, observers), id))
+            ret[n++] = *subject;
+    }
+    return n;
+}

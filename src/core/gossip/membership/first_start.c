@@ -1,0 +1,92 @@
+#include "core/gossip/membership/first_start.h"
+
+#include "core/state/hash.h"
+#include "lib/base/plant.h"
+
+#include <string.h>
+
+void first_start_load(struct core *core, const struct event_start *start)
+{
+    for (size_t i = 0; i < start->locals_n; i++) {
+        struct bytes name = start->locals[i].name, value = start->locals[i].value;
+
+        if (bytes_equal_str(name, FIRST_START_STORE) && value.len == sizeof(core->store))
+            memcpy(&core->store, value.data, sizeof(core->store));
+        if (bytes_equal_str(name, FIRST_START_LOCAL) && value.len == 1 && !start->insecure) {
+            core->first_start.stage = FIRST_START_WAITS;
+            core->first_start.founder = value.data[0] != 0;
+        }
+    }
+}
+
+void first_start_begin(struct core *core, struct turn *t, bool founder)
+{
+    uint8_t byte = founder;
+
+    core->first_start.stage = FIRST_START_WAITS;
+    core->first_start.founder = founder;
+    core->store = hash64(ulid_bytes(&core->boot)) | 1;
+    state_put_local(t->state, bytes_str(FIRST_START_LOCAL), bytes_of(&byte, 1));
+    state_put_local(t->state, bytes_str(FIRST_START_STORE),
+                    bytes_of(&core->store, sizeof(core->store)));
+}
+
+void first_start_end(struct core *core, struct turn *t)
+{
+    if (core->first_start.stage == FIRST_START_OVER)
+        return;
+    core->first_start.stage = FIRST_START_OVER;
+    buf_reset(&core->first_start.silent);
+    state_put_local(t->state, bytes_str(FIRST_START_LOCAL), (struct bytes){0});
+}
+
+static bool has_set(const struct turn *t)
+{
+    return state_get(t->state, TABLE_ID_VOTERS, bytes_str(VOTERS_KEY)) != NULL;
+}
+
+bool first_start_awaits(const struct core *core, const struct seed *seed)
+{
+    return core->first_start.stage != FIRST_START_OVER && core->first_start.founder &&
+           !ulid_equal(&seed->answered, &core->self) && !core_alive(core, &seed->answered);
+}
+
+void first_start_review(struct core *core, struct turn *t, const struct seeds *seeds)
+{
+    struct first_start *f = &core->first_start;
+    bool alone = core_others(core) == 0;
+
+    if (f->stage != FIRST_START_OVER && has_set(t))
+        first_start_end(core, t);
+    if (f->stage == FIRST_START_OVER || !f->founder)
+        return;
+    buf_reset(&f->silent);
+    for (uint32_t i = 0; i < seeds->n; i++) {
+        struct seed seed = seeds->list[i];
+
+        if (ulid_is_zero(&seed.answered))
+            seed.answered = seeds_answered_otherwise(seeds, &seed);
+        alone = alone && ulid_equal(&seed.answered, &core->self);
+        if (first_start_awaits(core, &seed))
+            buf_printf(&f->silent, "%s%s", f->silent.len ? ", " : "", seed.uri);
+    }
+    f->stage = f->silent.len ? FIRST_START_WAITS : FIRST_START_MAY_FOUND;
+    if (alone || PLANTED(PLANT_FOUNDER_ALONE))
+        first_start_end(core, t);
+}
+
+static bool can_have_set(const struct core *core)
+{
+    return members_alive(core->members) + members_dead(core->members) <= VOTERS_MAX &&
+           members_feature(core->members) >= FEATURE_VOTERS;
+}
+
+bool first_start_doubts_set(const struct core *core)
+{
+    return core->first_start.stage == FIRST_START_WAITS && !can_have_set(core);
+}
+
+bool first_start_set_is_pending(const struct core *core, const struct turn *t)
+{
+    return !has_set(t) && (core->first_start.stage != FIRST_START_OVER || can_have_set(core));
+}

@@ -1,0 +1,254 @@
+#include "core/gossip/membership/forgery.h"
+
+#include "core/pki/keys.h"
+#include "lib/base/mem.h"
+
+/* A row about which its owner is being asked. */
+struct asked {
+    enum owners_doubt doubt;
+    enum table_id table;
+    struct ulid owner;
+    uint64_t incarnation;
+    struct buf key, sender;
+    kith_time since_us, look_us;
+    bool heard; /* the owner was, since then */
+};
+
+struct forgery {
+    struct core *core;
+    struct self *self;
+    struct asked asked[FORGERY_ASKED];
+    size_t asked_n;
+};
+
+/* Who is behind a frame, as far as that is proved. */
+struct source {
+    const struct member *member; /* NULL: only its address is known */
+    struct bytes name;
+};
+
+struct forgery *forgery_new(struct core *core, struct self *self)
+{
+    struct forgery *f = mem_alloc(sizeof(*f));
+
+    f->core = core;
+    f->self = self;
+    return f;
+}
+
+static void drop(struct forgery *f, struct asked *a)
+{
+    buf_deinit(&a->key);
+    buf_deinit(&a->sender);
+    *a = f->asked[--f->asked_n];
+}
+
+void forgery_free(struct forgery *f)
+{
+    while (f->asked_n > 0)
+        drop(f, &f->asked[0]);
+    mem_free(f);
+}
+
+/* ---- who sent it ---- */
+
+/* Any member can answer in another's name, and can admit a key of its own under another's id. What it cannot is use
+ * the other's key, or answer at the address that the other has signed. */
+static bool comes_from(const struct event_frame *frame, const struct member_row *row)
+{
+    struct key32 curve;
+
+    if (frame->socket != SOCKET_SUB && frame->route != 0)
+        return key32_is_zero(&row->signer) ||
+               (keys_curve_public(&curve, &row->signer) == 0 && keys_equal(&curve, &frame->key));
+    for (uint32_t i = 0; i < row->addrs_n; i++) {
+        if (bytes_equal(row->addrs[i].uri, frame->from))
+            return true;
+    }
+    return false;
+}
+
+static struct source source_of(const struct core *core, const struct event_frame *frame,
+                               const struct ulid *sender)
+{
+    const struct member *m = members_get(core->members, sender);
+
+    if (m && m->row && comes_from(frame, m->row))
+        return (struct source){m, m->row->name};
+    return (struct source){NULL, frame->from};
+}
+
+#define SUSPECT                                                                                    \
+    ". Unless the sender runs an earlier version, which forwards rows unchecked, it may be "       \
+    "compromised: see `kith forget --revoke`"
+
+/* One format for all, so that a sender is named once whatever it tries. */
+static void name_sender(struct core *core, struct turn *t, struct bytes sender, enum table_id table,
+                        const struct ulid *owner, const char *why)
+{
+    struct ulid_text text;
+    struct bytes name = core_name(core, owner, &text);
+
+    refusal_log_refuse(&core->refusal_log, t, REFUSAL_OWNER, sender,
+                       "sends a row in the name of " BYTES_FMT " (table %s), which is refused: %s",
+                       BYTES_ARG(name), table_id_name(table), why);
+}
+
+static const char *const denials[] = {
+    [OWNERS_FORGED] = "that host did not sign it" SUSPECT,
+    [OWNERS_UNSIGNED] = "that host neither signed it nor confirms it" SUSPECT,
+    [OWNERS_REPLAYED] = "it is old, and that host no longer has it" SUSPECT,
+};
+
+/* ---- asking the owner ---- */
+
+static void ask(struct forgery *f, struct turn *t, struct asked *a)
+{
+    sync_with(f->core->sync, t, core_uri(f->core, &a->owner, ADDR_ROLE_BULK));
+    a->look_us = t->now_us + FORGERY_ASKING;
+}
+
+static void ask_owner(struct forgery *f, struct turn *t, struct bytes sender,
+                      const struct refused_row *r)
+{
+    for (size_t i = 0; i < f->asked_n; i++) {
+        if (ulid_equal(&f->asked[i].owner, &r->row.origin) &&
+            bytes_equal(buf_bytes(&f->asked[i].sender), sender))
+            return;
+    }
+    if (f->asked_n == FORGERY_ASKED)
+        return;
+    struct asked *a = &f->asked[f->asked_n++];
+
+    *a = (struct asked){.doubt = r->doubt,
+                        .table = r->row.table,
+                        .owner = r->row.origin,
+                        .incarnation = r->row.version.major,
+                        .since_us = t->now_us};
+    buf_append(&a->key, r->row.key.data, r->row.key.len);
+    buf_append(&a->sender, sender.data, sender.len);
+    ask(f, t, a);
+}
+
+/* The first question may have been lost in a cut that has ended just now: it gets the full time for another. */
+static void hear_owner(struct forgery *f, struct turn *t, const struct event_frame *frame,
+                       const struct ulid *sender)
+{
+    for (struct asked *a = f->asked; a < f->asked + f->asked_n; a++) {
+        if (a->heard || !ulid_equal(&a->owner, sender) || !source_of(f->core, frame, sender).member)
+            continue;
+        a->heard = true;
+        ask(f, t, a);
+    }
+}
+
+static bool is_silent(const struct forgery *f, const struct turn *t, const struct ulid *owner)
+{
+    for (const struct asked *a = f->asked; a < f->asked + f->asked_n; a++) {
+        if (ulid_equal(&a->owner, owner) && !a->heard && t->now_us - a->since_us >= FORGERY_SILENT)
+            return true;
+    }
+    return false;
+}
+
+static bool was_confirmed(const struct forgery *f, const struct turn *t, const struct asked *a)
+{
+    const struct member *m = members_get(f->core->members, &a->owner);
+
+    if (a->doubt == OWNERS_REPLAYED)
+        return state_get(t->state, a->table, buf_bytes(&a->key)) != NULL;
+    return !m || !m->row || key32_is_zero(&m->row->signer) || m->row->signs_since > a->incarnation;
+}
+
+/* False: there is nothing to wait for any more. */
+static bool look(struct forgery *f, struct turn *t, struct asked *a)
+{
+    if (was_confirmed(f, t, a))
+        return false;
+    name_sender(f->core, t, buf_bytes(&a->sender), a->table, &a->owner,
+                a->heard ? denials[a->doubt]
+                         : "only that host can confirm it, and it does not answer");
+    if (a->heard || t->now_us - a->since_us >= FORGERY_KEPT)
+        return false;
+    ask(f, t, a);
+    return true;
+}
+
+void forgery_time(struct forgery *f, struct turn *t)
+{
+    for (size_t i = f->asked_n; i-- > 0;) {
+        if (f->asked[i].look_us <= t->now_us && !look(f, t, &f->asked[i]))
+            drop(f, &f->asked[i]);
+    }
+}
+
+kith_time forgery_deadline(const struct forgery *f)
+{
+    kith_time at_us = KITH_NEVER;
+
+    for (size_t i = 0; i < f->asked_n; i++)
+        at_us = kith_time_min(at_us, f->asked[i].look_us);
+    return at_us;
+}
+
+/* ---- one row ---- */
+
+/* An unsigned row is refused by all who check. It needs an answer only where somebody does not. */
+static void put_right(struct forgery *f, struct turn *t, const struct source *source,
+                      const struct refused_row *r)
+{
+    uint64_t incarnation = r->row.version.major;
+
+    if (r->doubt == OWNERS_REPLAYED) {
+        owners_overrule(t->state, &r->row);
+    } else if (r->row.table == TABLE_ID_MEMBER) {
+        self_disown(f->self, t, incarnation);
+    } else if (source->member && key32_is_zero(&source->member->row->signer)) {
+        self_disown(f->self, t, incarnation);
+        if (incarnation < state_incarnation(t->state))
+            owners_overrule(t->state, &r->row);
+    }
+}
+
+static void believe(const struct forgery *f, struct turn *t, const struct source *source,
+                    const struct refused_row *r)
+{
+    struct ulid_text text;
+    struct bytes name = core_name(f->core, &r->row.origin, &text);
+
+    if (owners_trust(t->state, r->row.record) == 0 && r->doubt == OWNERS_UNSIGNED &&
+        r->row.table == TABLE_ID_MEMBER)
+        effect_log(
+            t->out, LOG_WARN_,
+            BYTES_FMT
+            " was downgraded to a version that does not sign its rows, according to " BYTES_FMT,
+            BYTES_ARG(name), BYTES_ARG(source->name));
+}
+
+static void judge_row(struct forgery *f, struct turn *t, const struct source *source,
+                      const struct refused_row *r)
+{
+    const struct ulid *owner = &r->row.origin;
+    bool own = ulid_equal(owner, &f->core->self);
+
+    if (own)
+        put_right(f, t, source, r);
+    if (own || r->doubt == OWNERS_FORGED)
+        name_sender(f->core, t, source->name, r->row.table, owner, denials[r->doubt]);
+    else if ((source->member && ulid_equal(&source->member->id, owner)) || is_silent(f, t, owner))
+        believe(f, t, source, r);
+    else
+        ask_owner(f, t, source->name, r);
+}
+
+void forgery_evaluate(struct forgery *f, struct turn *t, const struct event_frame *frame,
+                      const struct ulid *sender)
+{
+    const struct refused_row *r = owners_take_refused(t->state);
+
+    hear_owner(f, t, frame, sender);
+    if (!r)
+        return;
+    for (struct source source = source_of(f->core, frame, sender); r; r = r->next)
+        judge_row(f, t, &source, r);
+}

@@ -1,0 +1,173 @@
+#include "core/gossip/membership/hello.h"
+
+#include "core/gossip/membership/admit.h"
+#include "core/gossip/membership/first_start.h"
+#include "lib/base/mem.h"
+
+static const struct token_rate key_rate = {ADMIT_HELLOS_KEY, ADMIT_HELLOS_KEY_BURST};
+static const struct token_rate all_rate = {ADMIT_HELLOS_ALL, ADMIT_HELLOS_ALL_BURST};
+
+int hello_admit(struct turn *t, const struct key32 *curve, const struct admission_row *row)
+{
+    struct buf value = {0};
+    admission_row_encode(&value, row);
+    int r = state_put(t->state, TABLE_ID_ADMISSION, bytes_of(curve->b, sizeof(curve->b)),
+                      buf_bytes(&value), /* major= */ 0, /* expires_ms= */ 0);
+    buf_deinit(&value);
+    return r;
+}
+
+static void refuse(struct hello_context *h, struct turn *t, const struct incoming *in,
+                   const char *why, bool final)
+{
+    h->core->counts.hellos_refused++;
+    refusal_log_refuse(&h->core->refusal_log, t, REFUSAL_HELLO, in->from, "hello refused: %s", why);
+    struct hello_refused refused = {.why = bytes_str(why), .final = final};
+    struct buf payload = {0};
+    hello_refused_encode(&payload, &refused);
+    post_reply(t->post, t->out, in->route, WIRE_HELLO_REFUSED, buf_bytes(&payload),
+               in->envelope->correlation);
+    buf_deinit(&payload);
+}
+
+/* The records of one table, as far as there is room. */
+static size_t gather(struct turn *t, enum table_id table, struct bytes *records, size_t n,
+                     size_t *room)
+{
+    const struct row *row = state_first(t->state, table, (struct bytes){0});
+    for (; row && n < HELLO_ROWS_MAX; row = state_next(t->state, row, (struct bytes){0})) {
+        if (row->record.len > *room)
+            break;
+        *room -= row->record.len;
+        records[n++] = row->record;
+    }
+    return n;
+}
+
+/* It hears that it is in, and of the others, when all that is on disk here. The ring's secret and the rows
+ * are for nodes: people ask for what they want to see. */
+static void welcome(struct hello_context *h, struct turn *t, const struct incoming *in,
+                    const struct key32 *key, bool node)
+{
+    bool is_rotated = h->rotated->chain.n > 0;
+    struct buf news = {0};
+    struct bytes *records = mem_alloc(HELLO_ROWS_MAX * sizeof(*records));
+    size_t room = HELLO_ROWS_BYTES;
+    size_t n = 0;
+
+    if (node) { /* who decides first: a newcomer must not take itself and others like it for a majority */
+        n = gather(t, TABLE_ID_VOTERS, records, n, &room);
+        n = gather(t, TABLE_ID_ADMISSION, records, n, &room);
+        n = gather(t, TABLE_ID_MEMBER, records, n, &room);
+        n = gather(t, TABLE_ID_VERDICT, records, n, &room);
+    }
+    if (node && is_rotated)
+        (void)rotated_tell(&news, h->rotated, t->state, key);
+
+    struct hello_ok ok = {
+        .cluster = t->post->cluster,
+        .ring_public = is_rotated ? h->rotated->ring.public_key : h->ring_public,
+        .rotated = buf_bytes(&news),
+        .ring_secret = node ? h->ring_secret : (struct key32){{0}},
+        .rows = records,
+        .rows_n = (uint32_t)n,
+        .set_pending = node && !h->core->insecure && first_start_set_is_pending(h->core, t),
+    };
+    struct buf payload = {0};
+    hello_ok_encode(&payload, &ok);
+    uint64_t token = state_unstored(t->state);
+    uint64_t before = effects_wait(t->out, token);
+    post_reply(t->post, t->out, in->route, WIRE_HELLO_OK, buf_bytes(&payload),
+               in->envelope->correlation);
+    effects_wait(t->out, before);
+    if (node)
+        newcomers_add(&h->core->guests, t->now_us, in->route, token);
+    keys_wipe(payload.data, payload.len);
+    buf_deinit(&payload);
+    buf_deinit(&news);
+    mem_free(records);
+}
+
+static void admit(struct hello_context *h, struct turn *t, const struct incoming *in,
+                  struct bytes certificate, const struct certificate_facts *facts)
+{
+    struct admission_row row = {
+        .id = facts->body.id,
+        .kind = facts->body.kind,
+        .key = facts->body.key,
+        .name = facts->body.name,
+        .roles = facts->body.roles,
+        .roles_n = facts->body.roles_n,
+        .certificate = certificate,
+        .admitted_by = h->core->self,
+        .admitted_ms = t->wall_us / KITH_MS,
+    };
+    if (hello_admit(t, &facts->curve, &row) != 0) {
+        refuse(h, t, in, "this host cannot write now: check its clock, or use another host", false);
+        return;
+    }
+    h->core->counts.hellos_admitted++;
+    effect_log(t->out, LOG_INFO_, "admitted %s " BYTES_FMT ", which is at " BYTES_FMT,
+               principal_kind_name(row.kind), BYTES_ARG(row.name), BYTES_ARG(in->from));
+    welcome(h, t, in, &facts->curve, row.kind == PRINCIPAL_KIND_NODE);
+}
+
+static void check(struct hello_context *h, const struct hello_sender *sender, struct turn *t,
+                  const struct incoming *in, const struct hello *hello, struct arena *mem)
+{
+    struct certificate_facts facts;
+    /* Whoever is in stays in when its token is over, and when the issuer is another. */
+    struct certificate_trust trust = h->trust;
+    if (!sender->admitted)
+        trust.endorser = h->rotated->issuer;
+    int64_t at = sender->admitted ? CERTIFICATE_ANY_TIME : t->wall_us / KITH_MS;
+    int problem = certificate_verify(&facts, hello->certificate, &trust, at, mem);
+    if (problem != 0)
+        refuse(h, t, in, certificate_problem_text(problem), true);
+    else if (!keys_equal(&facts.curve, &sender->key) ||
+             !ulid_equal(&facts.body.id, &in->envelope->sender))
+        refuse(h, t, in, "the certificate does not belong to the key that sent it", true);
+    else if (sender->admitted)
+        welcome(h, t, in, &sender->key, facts.body.kind == PRINCIPAL_KIND_NODE);
+    else
+        admit(h, t, in, hello->certificate, &facts);
+}
+
+void hello_receive(struct hello_context *h, const struct hello_sender *sender, struct turn *t,
+                   const struct incoming *in)
+{
+    struct token_bucket *own = &h->by_key[sender->key.b[0] % HELLO_BUCKETS];
+    if (in->route == 0 || !h->core->member)
+        return;
+    if (sender
+            ->person) { /* nothing to check, next to nothing to send: no dearer than any request of theirs */
+        welcome(h, t, in, &sender->key, /* node= */ false);
+        return;
+    }
+    if (members_count(h->core->members) >= HELLO_LARGE_MEMBERS &&
+        newcomers_has(&h->core->guests, in->route, t->now_us - HELLO_LARGE_EVERY))
+        return;
+    /* Without keys all share one bucket, which only loopback can fill. */
+    if ((!h->core->insecure &&
+         !token_bucket_take(own, key_rate, t->now_us, 1, /* reserve_permille= */ 0)) ||
+        !token_bucket_take(&h->all, all_rate, t->now_us, 1, /* reserve_permille= */ 0)) {
+        refusal_log_refuse(&h->core->refusal_log, t, REFUSAL_RATE, in->from,
+                           "sends hellos faster than the rate limit");
+        return;
+    }
+    struct hello hello;
+    struct arena mem = {0};
+    struct wire_error err;
+    if (hello_decode(&hello, in->payload, &mem, &err) != 0)
+        refusal_log_refuse(&h->core->refusal_log, t, REFUSAL_PAYLOAD, in->from, "%s: %s", err.field,
+                           err.why);
+    else if (h->core->insecure)
+        welcome(h, t, in, &sender->key, /* node= */ true);
+    else if (sender->revoked)
+        refuse(h, t, in,
+               "this key was revoked: the host needs an empty data directory and a new token",
+               true);
+    else
+        check(h, sender, t, in, &hello, &mem);
+    arena_deinit(&mem);
+}

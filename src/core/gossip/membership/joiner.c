@@ -1,0 +1,508 @@
+#include "core/gossip/membership/joiner.h"
+
+#include "core/gossip/membership/first_start.h"
+#include "core/gossip/membership/seeds.h"
+#include "core/pki/certificate.h"
+#include "lib/base/mem.h"
+
+#include <string.h>
+
+/* After a newcomer began to make its connections: it listens to others by then. */
+#define COMPARE_LATER (200 * KITH_MS)
+
+/* Every insecure peer is of this cluster: there are no keys to tell clusters apart by. */
+static const struct ulid insecure_cluster = {"\0insecure  kith"};
+
+struct joiner {
+    struct core *core;
+    struct admit *admit;
+    struct rekey *rekey;
+    struct self *self;
+    struct seeds seeds;
+    struct buf certificate; /* encoded; empty: none was to be had */
+    struct buf name;
+    struct key32 sign_public;
+    struct key32 ring_public;
+    bool can_ask;        /* has what a hello needs */
+    struct ulid greeted; /* by whom, not yet compared with; zero */
+    bool arrived;        /* that one, core->host, is not yet told of this peer */
+    kith_time alone_us;  /* no seed has answered since the start: to be said then */
+};
+
+struct joiner *joiner_new(struct core *core, struct admit *admit, struct rekey *rekey,
+                          struct self *self)
+{
+    struct joiner *j = mem_alloc(sizeof(*j));
+    j->core = core;
+    j->admit = admit;
+    j->rekey = rekey;
+    j->self = self;
+    return j;
+}
+
+void joiner_free(struct joiner *j)
+{
+    seeds_deinit(&j->seeds);
+    buf_deinit(&j->certificate);
+    buf_deinit(&j->name);
+    mem_free(j);
+}
+
+int joiner_try(struct joiner *j, struct turn *t, struct bytes addr)
+{
+    return seeds_try(&j->seeds, t->now_us, addr);
+}
+
+static struct bytes local(const struct event_start *start, const char *name)
+{
+    for (size_t i = 0; i < start->locals_n; i++) {
+        if (bytes_equal_str(start->locals[i].name, name))
+            return start->locals[i].value;
+    }
+    return (struct bytes){0};
+}
+
+static bool local_key(const struct event_start *start, const char *name, struct key32 *ret)
+{
+    struct bytes value = local(start, name);
+    if (value.len != sizeof(ret->b))
+        return false;
+    memcpy(ret->b, value.data, sizeof(ret->b));
+    return true;
+}
+
+static void store_key(struct turn *t, const char *name, const struct key32 *key)
+{
+    state_put_local(t->state, bytes_str(name), bytes_of(key->b, sizeof(key->b)));
+}
+
+/* Enough to connect, not to bind. */
+static void know_ring(struct turn *t, const struct key32 *public_key)
+{
+    struct effect effect = {.kind = EFFECT_RING, .ring.ring_public = *public_key};
+    effects_add(t->out, &effect);
+}
+
+static void trust(struct joiner *j, const struct ulid *cluster, const struct key32 *issuer)
+{
+    admit_trust(j->admit, cluster, issuer);
+    rekey_trust(j->rekey, issuer);
+}
+
+static void set_cluster(struct turn *t, const struct ulid *cluster)
+{
+    t->post->cluster = *cluster;
+    state_set_cluster(t->state, cluster);
+}
+
+/* The ring's secret half is known: it is kept, and the sockets may be bound once it is. */
+static void enter(struct joiner *j, struct turn *t, const struct key32 *ring_secret)
+{
+    store_key(t, "ring/public", &j->ring_public);
+    store_key(t, "ring/secret", ring_secret);
+    admit_ring(j->admit, &j->ring_public, ring_secret);
+    rekey_enter(j->rekey, t, &(struct curve_pair){j->ring_public, *ring_secret},
+                state_token(t->state));
+    j->core->member = true;
+}
+
+/* In by itself: with no one to check it, its own certificate is taken as its own peers will take it. */
+static void found(struct joiner *j, struct turn *t, const struct token *token)
+{
+    struct curve_pair with;
+    if (token->rotated.len > 0) {
+        keys_curve_pair_from_secret(&with, &token->secret);
+        rekey_hear(j->rekey, t, token->rotated, &with);
+        keys_wipe(&with, sizeof(with));
+    }
+    enter(j, t, &token->ring_secret);
+    struct admission_row row = {
+        .id = j->core->self,
+        .kind = PRINCIPAL_KIND_NODE,
+        .key = j->sign_public,
+        .name = buf_bytes(&j->name),
+        .certificate = buf_bytes(&j->certificate),
+        .admitted_by = j->core->self,
+        .admitted_ms = t->wall_us / KITH_MS,
+    };
+    admit_self(j->admit, t, &row);
+}
+
+bool joiner_is_in(const struct event_start *start)
+{
+    struct key32 key;
+    return local_key(start, "ring/public", &key) && local_key(start, "ring/secret", &key) &&
+           local_key(start, "ring/issuer", &key) &&
+           local(start, "cluster/id").len == sizeof(struct ulid);
+}
+
+/* The keys were rotated while this peer was away, and it is given a host's token of after that. */
+static bool has_later_token(const struct event_start *start)
+{
+    struct token token;
+    struct grant grant;
+    struct arena mem = {0};
+    bool has = start->token.len > 0 &&
+               token_open(&token, &grant, start->token, /* wall_ms= */ 0, &mem) == 0 &&
+               grant.kind == PRINCIPAL_KIND_NODE && token.rotation > rotated_stored(start) &&
+               bytes_equal(ulid_bytes(&grant.cluster), local(start, "cluster/id"));
+    arena_deinit(&mem);
+    return has;
+}
+
+/* With the keys that a former run stored. */
+static bool start_stored(struct joiner *j, struct turn *t, const struct event_start *start)
+{
+    struct key32 issuer, secret;
+    struct ulid id;
+    if (!joiner_is_in(start) || has_later_token(start))
+        return false;
+    (void)local_key(start, "ring/public", &j->ring_public);
+    (void)local_key(start, "ring/secret", &secret);
+    (void)local_key(start, "ring/issuer", &issuer);
+    memcpy(id.b, local(start, "cluster/id").data, sizeof(id.b));
+    set_cluster(t, &id);
+    trust(j, &id, &issuer);
+    admit_ring(j->admit, &j->ring_public, &secret);
+    rekey_enter(j->rekey, t, &(struct curve_pair){j->ring_public, secret}, /* wait= */ 0);
+    struct bytes certificate = local(start, "ring/certificate");
+    buf_append(&j->certificate, certificate.data, certificate.len);
+    j->can_ask = certificate.len > 0;
+    j->core->member = true;
+    return true;
+}
+
+/* Those of the token, kept: whoever is in needs no token any more, but may need them to find the others again. */
+static void keep_seeds(struct joiner *j, struct turn *t, const struct token *token)
+{
+    struct buf all = {0};
+    for (uint32_t i = 0; i < token->seeds_n; i++) {
+        buf_append(&all, token->seeds[i].data, token->seeds[i].len);
+        buf_byte(&all, 0);
+    }
+    state_put_local(t->state, bytes_str(SEEDS_LOCAL), buf_bytes(&all));
+    seeds_kept(&j->seeds, t->now_us, buf_bytes(&all));
+    buf_deinit(&all);
+}
+
+/* This peer is in by what a former run stored. A token that it is given all the same may have newer seeds, whether it
+ * has expired or not; one of another cluster is a mistake. */
+static void look_at_token(struct joiner *j, struct turn *t, const struct event_start *start)
+{
+    struct token token;
+    struct grant grant;
+    struct arena mem = {0};
+    if (token_open(&token, &grant, start->token, /* wall_ms= */ 0, &mem) != 0)
+        ; /* nothing depends on it */
+    else if (ulid_equal(&grant.cluster, &t->post->cluster))
+        keep_seeds(j, t, &token);
+    else
+        effect_log(t->out, LOG_WARN_,
+                   "the token is ignored, because this data directory belongs to another cluster: "
+                   "to join the token's cluster, set --data to an empty directory");
+    arena_deinit(&mem);
+}
+
+static void make_certificate(struct joiner *j, struct turn *t, const struct event_start *start,
+                             const struct token *token, const struct grant *grant)
+{
+    struct sign_pair pair = {.public_key = start->sign_public};
+    memcpy(pair.secret, start->sign_secret, sizeof(pair.secret));
+    struct certificate_subject subject = {
+        .id = start->node, .pair = &pair, .name = start->name, .issued_ms = t->wall_us / KITH_MS};
+    certificate_make(&j->certificate, token, grant, &subject);
+    keys_wipe(&pair, sizeof(pair));
+}
+
+/* Whether the token is over is for those to say who let this peer in, by their clocks: its own may be wrong, as when it
+ * starts for the first time. Only a founder has nobody to ask. */
+static int open_token(struct turn *t, const struct event_start *start, struct token *ret,
+                      struct grant *ret_grant, struct arena *mem)
+{
+    int problem = token_open(ret, ret_grant, start->token, t->wall_us / KITH_MS, mem);
+    if (problem != TOKEN_EXPIRED)
+        return problem;
+    problem = token_open(ret, ret_grant, start->token, /* wall_ms= */ 0, mem);
+    keys_wipe(&ret->ring_secret, sizeof(ret->ring_secret));
+    effect_log(t->out, LOG_WARN_,
+               "the token has expired by this host's clock: if the clock is right, the host cannot "
+               "join, and needs a new token from `kith token new`");
+    return problem;
+}
+
+static void start_token(struct joiner *j, struct turn *t, const struct event_start *start)
+{
+    struct token token;
+    struct grant grant;
+    struct arena mem = {0};
+    int problem = open_token(t, start, &token, &grant, &mem);
+    if (problem == 0 && grant.kind != PRINCIPAL_KIND_NODE) {
+        effect_log(t->out, LOG_ERROR_,
+                   "cannot join: this token is for a person or an application; create a join token "
+                   "with `kith token new`");
+    } else if (problem != 0) {
+        effect_log(t->out, LOG_ERROR_, "cannot join: %s", token_problem_text(problem));
+    } else {
+        make_certificate(j, t, start, &token, &grant);
+        j->ring_public = token.ring_public;
+        j->can_ask = true;
+        set_cluster(t, &grant.cluster);
+        trust(j, &grant.cluster, &grant.issuer);
+        state_put_local(t->state, bytes_str("cluster/id"), ulid_bytes(&grant.cluster));
+        store_key(t, "ring/issuer", &grant.issuer);
+        state_put_local(t->state, bytes_str("ring/certificate"), buf_bytes(&j->certificate));
+        if (!joiner_is_in(start))
+            first_start_begin(j->core, t, /* founder= */ !key32_is_zero(&token.ring_secret));
+        if (key32_is_zero(&token.ring_secret))
+            know_ring(t, &j->ring_public);
+        else
+            found(j, t, &token);
+        keep_seeds(j, t, &token);
+    }
+    arena_deinit(&mem);
+}
+
+/* It began again, or has former keys, and knows where others were: nobody can be talked to without a hello. */
+static void seek_members(struct joiner *j, struct turn *t)
+{
+    const struct member *m = members_first(j->core->members);
+
+    for (int n = 0; m && n < JOINER_SEEK; m = members_next(j->core->members, m)) {
+        struct bytes uri = member_uri(m, ADDR_ROLE_PROBE);
+
+        if (ulid_equal(&m->id, &j->core->self) || m->state != MEMBER_STATE_ALIVE || uri.len == 0)
+            continue;
+        (void)seeds_add(&j->seeds, t->now_us, uri);
+        n++;
+    }
+}
+
+void joiner_start(struct joiner *j, struct turn *t, const struct event_start *start)
+{
+    buf_append(&j->name, start->name.data, start->name.len);
+    j->sign_public = start->sign_public;
+    seeds_start(&j->seeds, start);
+    first_start_load(j->core, start);
+    if (start->insecure) {
+        set_cluster(t, ulid_is_zero(&start->cluster) ? &insecure_cluster : &start->cluster);
+        j->can_ask = true;
+        j->core->member = true;
+    } else if (start_stored(j, t, start)) {
+        seeds_kept(&j->seeds, t->now_us, local(start, SEEDS_LOCAL));
+        if (start->token.len > 0)
+            look_at_token(j, t, start);
+    } else if (start->token.len > 0) {
+        start_token(j, t, start);
+    } else {
+        effect_log(t->out, LOG_ERROR_,
+                   "cannot join: no token was given and this data directory belongs to no cluster; "
+                   "create a token with `kith token new`");
+    }
+    for (uint32_t i = 0; i < start->seeds_n; i++)
+        (void)seeds_add(&j->seeds, t->now_us, start->seeds[i]);
+    if (j->core->anew != 0 || !j->core->member)
+        seek_members(j, t);
+    seeds_stagger(&j->seeds, t->now_us, t->rng);
+    first_start_review(j->core, t, &j->seeds);
+    bool may_wait = j->can_ask && (j->seeds.n > 0 || !j->core->member);
+    j->alone_us = may_wait ? t->now_us + JOINER_ALONE : KITH_NEVER;
+}
+
+static void refused(struct joiner *j, struct turn *t, const struct incoming *in)
+{
+    struct hello_refused r;
+    struct arena mem = {0};
+    struct wire_error err;
+    if (hello_refused_decode(&r, in->payload, &mem, &err) == 0) {
+        refusal_log_refuse(&j->core->refusal_log, t, REFUSAL_HELLO, in->from,
+                           "refuses to admit this host: " BYTES_FMT, BYTES_ARG(r.why));
+        struct seed *seed = seeds_find(&j->seeds, in->from);
+        if (r.final && seed)
+            seed->at_us = t->now_us + SEEDS_REFUSED;
+    }
+    arena_deinit(&mem);
+}
+
+/* Whoever answered hears of this peer at once. One that knew nobody before waits with connections of its own; rows that
+ * no hello carries are fetched when it has them, so that what is new meanwhile is not missed. */
+static void follow_up(struct joiner *j, const struct turn *t, const struct incoming *in)
+{
+    struct core *c = j->core;
+    if (members_alive(c->members) <= 1) {
+        c->settles_us = t->now_us + NEWCOMERS_SETTLE;
+        c->settles_latest_us = t->now_us + NEWCOMERS_SETTLE_MAX;
+        buf_reset(&c->host);
+        buf_append(&c->host, in->from.data, in->from.len);
+    }
+    j->greeted = in->who.id;
+    j->arrived = true;
+}
+
+static kith_time compare_at_us(const struct joiner *j)
+{
+    if (ulid_is_zero(&j->greeted))
+        return KITH_NEVER;
+    return j->core->settles_us == 0 ? 0 : j->core->settles_us + COMPARE_LATER;
+}
+
+static void accepted(struct joiner *j, struct turn *t, const struct incoming *in)
+{
+    struct hello_ok ok;
+    struct arena mem = {0};
+    struct wire_error err;
+    bool secret_missing = false;
+    struct seed *seed = seeds_find(&j->seeds, in->from);
+    if (hello_ok_decode(&ok, in->payload, &mem, &err) != 0) {
+        refusal_log_refuse(&j->core->refusal_log, t, REFUSAL_PAYLOAD, in->from, "%s: %s", err.field,
+                           err.why);
+    } else if (seed && ulid_equal(&ok.cluster, &t->post->cluster)) {
+        seeds_answered(seed, t->now_us, &in->who.id);
+        rekey_hear(j->rekey, t, ok.rotated, /* with= */ NULL);
+        if (!j->core->member) {
+            const struct key32 *ring =
+                ok.rotated.len > 0 ? &rekey_known(j->rekey)->ring.public_key : &j->ring_public;
+            secret_missing = key32_is_zero(&ok.ring_secret) || !keys_equal(&ok.ring_public, ring);
+            if (!secret_missing)
+                enter(j, t, &ok.ring_secret);
+        }
+        if (!secret_missing)
+            follow_up(j, t, in);
+        for (uint32_t i = 0; !secret_missing && i < ok.rows_n; i++)
+            (void)state_merge(t->state, ok.rows[i]); /* old news is no news */
+        if (!secret_missing && !ok.set_pending)
+            first_start_end(j->core, t);
+        first_start_review(j->core, t, &j->seeds);
+    }
+    arena_deinit(&mem);
+}
+
+bool joiner_receive(struct joiner *j, struct turn *t, const struct incoming *in)
+{
+    if (in->envelope->kind == WIRE_HELLO_OK)
+        accepted(j, t, in);
+    else if (in->envelope->kind == WIRE_HELLO_REFUSED)
+        refused(j, t, in);
+    else
+        return false;
+    if (j->core->first_start.silent.len == 0)
+        j->alone_us = KITH_NEVER;
+    return true;
+}
+
+static void say_hello(struct joiner *j, struct turn *t, struct seed *s)
+{
+    struct hello hello = {.certificate = buf_bytes(&j->certificate), .name = buf_bytes(&j->name)};
+    struct buf payload = {0};
+    hello_encode(&payload, &hello);
+    post_send(t->post, t->out, bytes_str(s->uri), WIRE_HELLO, buf_bytes(&payload),
+              /* correlation= */ (uint64_t)(s - j->seeds.list) + 1);
+    buf_deinit(&payload);
+    j->core->counts.hellos_sent++;
+}
+
+void joiner_met(struct joiner *j, struct turn *t, const struct envelope *own)
+{
+    if (own->kind != WIRE_HELLO || own->correlation == 0 || own->correlation > j->seeds.n)
+        return;
+    seeds_answered(&j->seeds.list[own->correlation - 1], t->now_us, &j->core->self);
+    first_start_review(j->core, t, &j->seeds);
+}
+
+/* Other hosts are still joining: their handshakes go first. */
+static void settle_later(struct core *c, kith_time now_us)
+{
+    if (now_us < c->settles_us)
+        c->settles_us = kith_time_min(now_us + NEWCOMERS_SETTLE, c->settles_latest_us);
+}
+
+void joiner_changed(struct joiner *j, struct turn *t, const struct ulid *member)
+{
+    if (member && j->core->by_host)
+        settle_later(j->core, t->now_us);
+    if (j->core->first_start.stage == FIRST_START_OVER)
+        return;
+    first_start_review(j->core, t, &j->seeds);
+    if (!member || !core_alive(j->core, member))
+        return;
+    for (uint32_t i = 0; i < j->seeds.n; i++) { /* it may be an awaited seed */
+        struct seed *seed = &j->seeds.list[i];
+
+        if (first_start_awaits(j->core, seed))
+            seed->at_us = kith_time_min(seed->at_us, t->now_us + JOINER_AWAITED);
+    }
+}
+
+/* Once an hour, until one answers. */
+static void say_alone(struct joiner *j, struct turn *t)
+{
+    struct buf names = {0};
+    if (members_alive(j->core->members) <= 1 && seeds_silent(&j->seeds, &names))
+        effect_log(
+            t->out, LOG_WARN_,
+            "%s: none of the seeds answers (%s); check that kithd runs there and that no firewall "
+            "blocks its ports. After `kith cluster rotate` this host may need a new token",
+            j->core->member ? "this host is alone" : "cannot join yet", buf_cstr(&names));
+    else if (!j->core->member && seeds_are_all(&j->seeds, &j->core->self))
+        effect_log(t->out, LOG_WARN_,
+                   "cannot join yet: this host is its only seed; add another with --seed or `kith "
+                   "join ADDR`");
+    if (j->core->first_start.silent.len > 0)
+        effect_log(
+            t->out, LOG_WARN_,
+            "this host started empty and waits for its seeds (%s): until all of them answer, "
+            "it runs no jobs and grants no locks. If the cluster is new and they will not "
+            "come, run `kith voters reset`",
+            buf_cstr(&j->core->first_start.silent));
+    buf_deinit(&names);
+    j->alone_us = t->now_us + KITH_HOUR;
+}
+
+static void try_seed(struct joiner *j, struct turn *t, struct seed *s)
+{
+    struct core *c = j->core;
+    bool has_turn = seeds_has_turn(s, c->members, t->rng);
+    bool lost = c->member && seeds_wants(&j->seeds, s, c->members, t->now_us);
+    bool needed = !c->member || first_start_awaits(c, s) || first_start_doubts_set(c);
+
+    if (needed || (lost && has_turn))
+        say_hello(j, t, s);
+    seeds_asked(s, t->now_us, needed || lost, c->member, t->rng);
+}
+
+/* A newcomer on the connection of its hello, one that is back on one that is to stand. */
+static void arrive(struct joiner *j, struct turn *t)
+{
+    j->arrived = false;
+    if (j->core->settles_us > t->now_us)
+        self_arrive(j->self, t, buf_bytes(&j->core->host));
+    else
+        self_tell(j->self, t, core_uri(j->core, &j->greeted, ADDR_ROLE_BULK));
+}
+
+void joiner_time(struct joiner *j, struct turn *t)
+{
+    if (t->now_us >= j->alone_us)
+        say_alone(j, t);
+    if (j->arrived)
+        arrive(j, t);
+    if (t->now_us >= compare_at_us(j)) {
+        struct bytes uri = core_uri(j->core, &j->greeted, ADDR_ROLE_BULK);
+        if (uri.len > 0)
+            sync_with(j->core->sync, t, uri);
+        j->greeted = (struct ulid){{0}};
+    }
+    for (uint32_t i = 0; j->can_ask && !j->core->leaving && i < j->seeds.n; i++) {
+        if (j->seeds.list[i].at_us <= t->now_us)
+            try_seed(j, t, &j->seeds.list[i]);
+    }
+}
+
+kith_time joiner_deadline(const struct joiner *j)
+{
+    kith_time at_us = compare_at_us(j);
+    if (j->arrived)
+        return 0;
+    if (j->can_ask && !j->core->leaving)
+        at_us = kith_time_min(at_us, seeds_deadline(&j->seeds));
+    return kith_time_min(at_us, j->alone_us);
+}

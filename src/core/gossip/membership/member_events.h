@@ -1,0 +1,46 @@
+#ifndef KITH_GOSSIP_MEMBER_EVENTS_H
+#define KITH_GOSSIP_MEMBER_EVENTS_H
+/*
+ * Reports members that join, leave and fail, in `kith events` and the log.
+ *
+ * Hosts that share a switch fail together, and a partition removes half of the cluster: that should be one event, not
+ * fifty. The first MEMBER_EVENTS_ALONE deaths are reported immediately and individually. Further ones, each within
+ * MEMBER_EVENTS_QUIET of the previous one, are reported as one event with the total count when no more follow. That
+ * event is "members-lost", or "cluster-split" if they are at least MEMBER_EVENTS_SPLIT_PERCENT of the members that were
+ * alive. Dead members that return are grouped likewise, as "members-back".
+ *
+ * A member that returns before its death was reported is not reported: when a partition heals, each side receives the
+ * other's verdicts against its own members, which refute them immediately. Members that leave and new members are
+ * reported individually. Source for treating several failures as one change: Rapid (Suresh et al., 2018).
+ */
+#include "core/gossip/common/core.h"
+
+#define MEMBER_EVENTS_ALONE         2
+#define MEMBER_EVENTS_QUIET         (4 * KITH_SEC) /* deaths are found within 2 to 4 s */
+#define MEMBER_EVENTS_SPLIT_PERCENT 40
+/* So many are named; the others are counted. */
+#define MEMBER_EVENTS_NAMED 8
+
+/* Deaths, or returns, that belong together. */
+struct member_events_burst {
+    struct member_events_one {
+        struct ulid id;
+        bool told;
+    } * list; /* in the order in which they came */
+    size_t n, cap;
+    size_t told; /* one by one */
+    kith_time last_us;
+};
+
+struct member_events { /* a zeroed one is valid */
+    struct member_events_burst lost, back;
+};
+
+void member_events_deinit(struct member_events *n);
+/* A member's state changed from `before`. */
+void member_events_member(struct member_events *n, const struct core *core, struct turn *t,
+                          const struct member *before, const struct member *now);
+void member_events_time(struct member_events *n, const struct core *core, struct turn *t);
+kith_time member_events_deadline(const struct member_events *n);
+
+#endif

@@ -1,0 +1,31 @@
+#ifndef KITH_GOSSIP_REAP_H
+#define KITH_GOSSIP_REAP_H
+/*
+ * Automatically forgets members that are permanently gone, as `kith forget` does, so that a cluster with changing hosts
+ * does not list and probe every host that it ever had. A member that left is forgotten after a day. A dead member is
+ * forgotten after the horizon (`kithd --horizon`, a month by default). The rows that only that member may write are
+ * removed with it. A dead member may be behind a partition with half of the cluster, so it is probed until then: the
+ * horizon must be longer than any partition.
+ *
+ * The live member with the lowest id does this for all, using its own horizon. It counts from when its own process saw
+ * the member go, so after a restart it waits again. A forgotten host that does return becomes a member again, and
+ * supersedes the row that forgot it.
+ *
+ * A voter is not forgotten while no majority is alive: it would drop its data on its return, and could not restore the
+ * majority.
+ */
+#include "core/gossip/common/core.h"
+
+#define REAP_LEFT  (24 * KITH_HOUR)
+#define REAP_DEAD  (30 * 24 * KITH_HOUR) /* the horizon where none is given */
+#define REAP_EVERY (10 * KITH_MIN)
+
+struct reaper {        /* a zeroed one is valid */
+    kith_time dead_us; /* the horizon; 0: REAP_DEAD */
+    kith_time look_us;
+};
+
+void reap_time(struct reaper *r, struct core *core, struct turn *t);
+kith_time reap_deadline(const struct reaper *r);
+
+#endif

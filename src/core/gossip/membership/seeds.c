@@ -1,0 +1,253 @@
+#include "core/gossip/membership/seeds.h"
+
+#include "lib/base/default_ports.h"
+#include "lib/base/mem.h"
+
+#include <string.h>
+
+#define URI_MAX 200 /* bytes */
+
+void seeds_start(struct seeds *s, const struct event_start *start)
+{
+    s->self = start->node;
+    for (uint32_t i = 0; i < start->addrs_n; i++) {
+        if (start->addrs[i].role != ADDR_ROLE_PROBE)
+            continue;
+        buf_append(&s->own, start->addrs[i].uri.data, start->addrs[i].uri.len);
+        buf_byte(&s->own, 0);
+    }
+}
+
+void seeds_deinit(struct seeds *s)
+{
+    for (uint32_t i = 0; i < s->n; i++)
+        mem_free(s->list[i].uri);
+    buf_deinit(&s->own);
+}
+
+/* The next of a list of texts that each end with a NUL. */
+static bool next_text(struct bytes *list, struct bytes *ret)
+{
+    const uint8_t *end = list->len > 0 ? memchr(list->data, 0, list->len) : NULL;
+    if (!end)
+        return false;
+    *ret = bytes_of(list->data, (size_t)(end - list->data));
+    *list = bytes_of(end + 1, list->len - ret->len - 1);
+    return true;
+}
+
+static bool own_uri(const struct seeds *s, struct bytes uri)
+{
+    struct bytes all = buf_bytes(&s->own), one;
+    while (next_text(&all, &one)) {
+        if (bytes_equal(one, uri))
+            return true;
+    }
+    return false;
+}
+
+/* Of tcp://HOST:PORT or ws://HOST:PORT; empty for any other. */
+static struct bytes host_of(struct bytes uri)
+{
+    size_t from = bytes_starts(uri, bytes_str("tcp://"))  ? 6
+                  : bytes_starts(uri, bytes_str("ws://")) ? 5
+                                                          : uri.len;
+    size_t to = uri.len;
+    while (to > from && uri.data[to - 1] != ':')
+        to--;
+    return bytes_of(uri.data + from, to - from);
+}
+
+static bool is_other_transport(struct bytes a, struct bytes b)
+{
+    return host_of(a).len && bytes_equal(host_of(a), host_of(b)) && a.data[0] != b.data[0];
+}
+
+struct ulid seeds_answered_otherwise(const struct seeds *s, const struct seed *seed)
+{
+    struct bytes all = buf_bytes(&s->own), own;
+    while (next_text(&all, &own)) {
+        if (is_other_transport(bytes_str(seed->uri), own))
+            return s->self;
+    }
+    for (uint32_t i = 0; i < s->n; i++) {
+        if (is_other_transport(bytes_str(seed->uri), bytes_str(s->list[i].uri)))
+            return s->list[i].answered;
+    }
+    return (struct ulid){0};
+}
+
+struct seed *seeds_find(struct seeds *s, struct bytes uri)
+{
+    for (uint32_t i = 0; i < s->n; i++) {
+        if (bytes_equal(bytes_str(s->list[i].uri), uri))
+            return &s->list[i];
+    }
+    return NULL;
+}
+
+int seeds_add(struct seeds *s, kith_time now_us, struct bytes uri)
+{
+    if (own_uri(s, uri))
+        return 0;
+    struct seed *seed = seeds_find(s, uri);
+    if (!seed && s->n == SEEDS_MAX)
+        return SEEDS_FULL;
+    if (!seed) {
+        seed = &s->list[s->n++];
+        seed->uri = bytes_to_str(uri);
+    }
+    seed->every_us = SEEDS_FIRST;
+    seed->at_us = now_us;
+    seed->of_member = false;
+    return 0;
+}
+
+static bool begins(struct bytes text, const char *with)
+{
+    size_t len = strlen(with);
+    return text.len > len && memcmp(text.data, with, len) == 0;
+}
+
+int seeds_try(struct seeds *s, kith_time now_us, struct bytes addr)
+{
+    static const char scheme[] = "tcp://";
+    if (begins(addr, scheme))
+        addr = bytes_of(addr.data + sizeof(scheme) - 1, addr.len - (sizeof(scheme) - 1));
+    if (addr.len == 0 || addr.len > URI_MAX)
+        return SEEDS_BAD_ADDRESS;
+    if (begins(addr, "ws://") || begins(addr, "ipc:///"))
+        return seeds_add(s, now_us, addr);
+    size_t colons = 0;
+    for (size_t i = 0; i < addr.len; i++) {
+        if (addr.data[i] <= ' ' || addr.data[i] == '/' || addr.data[i] >= 0x7f)
+            return SEEDS_BAD_ADDRESS;
+        colons += addr.data[i] == ':';
+    }
+    bool v6 = addr.data[0] == '[';
+    bool port = v6 ? addr.data[addr.len - 1] != ']' : colons == 1;
+    if ((!v6 && colons > 1) || addr.data[addr.len - 1] == ':' || addr.data[0] == ':')
+        return SEEDS_BAD_ADDRESS;
+    struct buf uri = {0};
+    buf_printf(&uri, "%s" BYTES_FMT "%s", scheme, BYTES_ARG(addr),
+               port ? "" : ":" PORT_TEXT(PORT_BASE));
+    int r = seeds_add(s, now_us, buf_bytes(&uri));
+    buf_deinit(&uri);
+    return r;
+}
+
+void seeds_kept(struct seeds *s, kith_time now_us, struct bytes list)
+{
+    struct bytes one;
+    while (next_text(&list, &one))
+        (void)seeds_try(s, now_us, one);
+}
+
+void seeds_stagger(struct seeds *s, kith_time now_us, struct rng *rng)
+{
+    if (s->n == 0)
+        return;
+    uint32_t first = (uint32_t)rng_below(rng, s->n);
+    for (uint32_t i = 0; i < s->n; i++)
+        s->list[(first + i) % s->n].at_us = now_us + i * SEEDS_STAGGER;
+}
+
+static bool lists(const struct member *m, struct bytes uri)
+{
+    for (uint32_t i = 0; i < m->row->addrs_n; i++) {
+        if (m->row->addrs[i].role == ADDR_ROLE_PROBE && bytes_equal(m->row->addrs[i].uri, uri))
+            return true;
+    }
+    return false;
+}
+
+void seeds_answered(struct seed *seed, kith_time now_us, const struct ulid *who)
+{
+    seed->who = seed->answered = *who;
+    seed->named_us = now_us + SEEDS_NAMED;
+    seed->of_member = true;
+}
+
+static bool lives(const struct member *m)
+{
+    return m && m->row && m->state == MEMBER_STATE_ALIVE;
+}
+
+static bool answers(const struct seeds *s, const struct member *m, struct bytes uri)
+{
+    return lives(m) && !ulid_equal(&m->id, &s->self) && lists(m, uri);
+}
+
+/* A name that leads to this peer alone may lead to others next time. */
+static bool answers_to_name(const struct seeds *s, const struct seed *seed,
+                            const struct members *members, kith_time now_us)
+{
+    return now_us < seed->named_us && lives(members_get(members, &seed->who)) &&
+           (!ulid_equal(&seed->who, &s->self) || members_alive(members) > 1);
+}
+
+bool seeds_has_turn(const struct seed *seed, const struct members *members, struct rng *rng)
+{
+    size_t alive = members_alive(members);
+
+    return !seed->of_member || alive <= SEEDS_ASKERS || rng_below(rng, alive) < SEEDS_ASKERS;
+}
+
+/* Nearly always it is whoever did a second ago. */
+bool seeds_wants(const struct seeds *s, struct seed *seed, const struct members *members,
+                 kith_time now_us)
+{
+    struct bytes uri = bytes_str(seed->uri);
+    if (answers(s, members_get(members, &seed->who), uri)) {
+        seed->named_us = 0;
+        seed->of_member = true;
+        return false;
+    }
+    if (answers_to_name(s, seed, members, now_us))
+        return false;
+    const struct member *m = members_first(members);
+    for (; m; m = members_next(members, m)) {
+        seed->of_member = seed->of_member || (m->row && lists(m, uri));
+        if (answers(s, m, uri))
+            break;
+    }
+    seed->who = m ? m->id : (struct ulid){{0}};
+    return m == NULL;
+}
+
+void seeds_asked(struct seed *seed, kith_time now_us, bool wanted, bool member, struct rng *rng)
+{
+    kith_time every_us = member && seed->every_us < KITH_SEC ? KITH_SEC : seed->every_us;
+    seed->every_us = wanted ? kith_time_min(2 * seed->every_us, SEEDS_LONGEST) : SEEDS_FIRST;
+    if (!wanted)
+        every_us = SEEDS_LONGEST;
+    /* A quarter to either side, so that those who started together do not ask together. */
+    seed->at_us = now_us + every_us * 3 / 4 + (kith_time)rng_below(rng, (uint64_t)every_us / 2);
+}
+
+bool seeds_silent(const struct seeds *s, struct buf *ret_names)
+{
+    for (uint32_t i = 0; i < s->n; i++) {
+        if (ulid_is_zero(&s->list[i].who))
+            buf_printf(ret_names, "%s%s", ret_names->len > 0 ? ", " : "", s->list[i].uri);
+    }
+    return ret_names->len > 0;
+}
+
+bool seeds_are_all(const struct seeds *s, const struct ulid *who)
+{
+    uint32_t i = 0;
+    while (i < s->n && ulid_equal(&s->list[i].who, who))
+        i++;
+    return i == s->n;
+}
+
+kith_time seeds_deadline(const struct seeds *s)
+{
+    kith_time at_us = KITH_NEVER;
+    for (uint32_t i = 0; i < s->n; i++) {
+        const struct seed *seed = &s->list[i];
+        at_us = kith_time_min(at_us, seed->at_us + (ulid_is_zero(&seed->who) ? 0 : SEEDS_SLACK));
+    }
+    return at_us;
+}

@@ -1,0 +1,25 @@
+#ifndef KITH_GOSSIP_SCOUT_H
+#define KITH_GOSSIP_SCOUT_H
+/*
+ * Searches for candidates for the near neighbours (neighbours.h). The failure detector's measurements are free. Two
+ * other kinds of member are worth a ping each: the nearest by coordinates (coordinates.h) of SCOUT_DRAWN random
+ * members, and the near neighbours of near neighbours (T-Man, Jelasity, 2005).
+ *
+ * A ping opens a connection, so each search sends at most one, and none to a member whose coordinates are too far away
+ * for it to be chosen. Until coordinates are known, any candidate is measured.
+ */
+#include "core/gossip/common/core.h"
+#include "core/gossip/overlay/nearby.h"
+
+#define SCOUT_DRAWN 32
+
+/* Nearer by a fifth, and by 2 ms: round trips in one data center differ by that much with the load of the hosts.
+ * Nobody is nearer than one that is not measured, 0. */
+bool scout_nearer(kith_time rtt_us, kith_time than_us);
+
+/* Whom to ping now to measure it: none of `except`, and by all that is known nearer than far_us. NULL: nobody.
+ * Borrowed until `n` changes. */
+const struct ulid *scout_look(struct nearby *n, const struct core *core, struct turn *t,
+                              const struct ulid *except, size_t except_n, kith_time far_us);
+
+#endif

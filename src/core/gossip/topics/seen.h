@@ -1,0 +1,28 @@
+#ifndef KITH_GOSSIP_SEEN_H
+#define KITH_GOSSIP_SEEN_H
+/*
+ * Deduplicates messages and limits their rate by origin: each message is accepted once, and no origin exceeds its
+ * budget, whichever peer forwards its messages.
+ *
+ * Each origin has a window over its newest SEEN_WINDOW sequence numbers. Older numbers count as seen. Beyond
+ * SEEN_ORIGINS origins, the one that has been silent longest is evicted. A later boot of an origin resets its window,
+ * and an earlier boot is stale.
+ */
+#include "lib/base/token_bucket.h"
+#include "lib/base/ulid.h"
+
+#define SEEN_WINDOW  8192 /* a second of the most that an origin may send, nearly */
+#define SEEN_ORIGINS 1024 /* 1 KiB each */
+
+struct seen;
+
+struct seen *seen_new(void);
+void seen_free(struct seen *s);
+
+enum seen_result { SEEN_NEW, SEEN_AGAIN, SEEN_STALE, SEEN_TOO_MANY };
+
+/* Counts the message as seen. SEEN_TOO_MANY: beyond this peer's budget for the origin. */
+enum seen_result seen_take(struct seen *s, const struct ulid *origin, const struct ulid *boot,
+                           uint64_t seq, struct token_rate per_origin, kith_time now_us);
+
+#endif

@@ -1,0 +1,221 @@
+#include "core/gossip/topics/topic_batching.h"
+
+#include "lib/base/mem.h"
+#include "lib/base/tree.h"
+
+#include <string.h>
+#include <zstd.h>
+
+struct part {
+    size_t from, len; /* of the message, in `bytes` */
+    uint8_t hops;
+    bool tree;
+    struct ulid before;
+};
+
+struct topic_batching {
+    struct ulid to;
+    struct part parts[TOPIC_BATCHING_ITEMS];
+    uint32_t parts_n;
+    struct buf bytes;
+    kith_time due_us;  /* KITH_NEVER: empty */
+    kith_time sent_us; /* the last frame */
+    kith_time lane_us; /* the last one on the lane's own connection */
+    TREE_ENTRY(topic_batching) by_to;
+};
+
+static int compare(const struct topic_batching *a, const struct topic_batching *b)
+{
+    return ulid_compare(&a->to, &b->to);
+}
+
+TREE_DEFINE(topic_batching_tree, topic_batching, by_to, compare)
+
+struct replication {
+    topic_batching_send *send;
+    void *send_arg;
+    struct topic_batching_tree tree;
+    kith_time due_us; /* of the earliest */
+    kith_time tidy_us;
+    struct topic_batching_counts counts;
+};
+
+struct replication *replication_new(topic_batching_send *send, void *arg)
+{
+    struct replication *p = mem_alloc(sizeof(*p));
+    p->send = send;
+    p->send_arg = arg;
+    p->due_us = KITH_NEVER;
+    return p;
+}
+
+static void drop(struct replication *p, struct topic_batching *q)
+{
+    TREE_REMOVE(topic_batching_tree, &p->tree, q);
+    buf_deinit(&q->bytes);
+    mem_free(q);
+}
+
+void replication_free(struct replication *p)
+{
+    struct topic_batching *q, *next;
+    TREE_FOREACH_SAFE(q, topic_batching_tree, &p->tree, next)
+    drop(p, q);
+    mem_free(p);
+}
+
+static struct topic_batching *get(struct replication *p, const struct ulid *to)
+{
+    struct topic_batching search = {.to = *to};
+    struct topic_batching *q = TREE_FIND(topic_batching_tree, &p->tree, &search);
+    if (q)
+        return q;
+    q = mem_alloc(sizeof(*q));
+    q->to = *to;
+    q->due_us = KITH_NEVER;
+    q->sent_us = -TOPIC_BATCHING_GAP;
+    q->lane_us = -TOPIC_BATCHING_WARM;
+    TREE_INSERT(topic_batching_tree, &p->tree, q);
+    return q;
+}
+
+/* ---- out ---- */
+
+static void encode(const struct topic_batching *q, struct buf *ret)
+{
+    struct topic_item items[TOPIC_BATCHING_ITEMS];
+    for (uint32_t i = 0; i < q->parts_n; i++) {
+        const struct part *part = &q->parts[i];
+        items[i] = (struct topic_item){.message = bytes_of(q->bytes.data + part->from, part->len),
+                                       .hops = part->hops,
+                                       .before = part->before,
+                                       .tree = part->tree};
+    }
+    topic_batch_encode(ret, &(struct topic_batch){.items = items, .items_n = q->parts_n});
+}
+
+/* Replaces the payload by a smaller one that says the same, if there is one. */
+static void pack(struct replication *p, struct buf *payload)
+{
+    size_t len = payload->len;
+    if (len < TOPIC_BATCHING_PACK_FROM)
+        return;
+    size_t room = ZSTD_compressBound(len);
+    uint8_t *packed = mem_alloc(room);
+    size_t n = ZSTD_compress(packed, room, payload->data, len, TOPIC_BATCHING_LEVEL);
+    if (!ZSTD_isError(n) && n + n / 8 < len) {
+        struct topic_batch batch = {.packed = bytes_of(packed, n), .unpacked_bytes = (uint32_t)len};
+        buf_reset(payload);
+        topic_batch_encode(payload, &batch);
+        p->counts.packed++;
+        p->counts.saved_bytes += len - payload->len;
+    }
+    mem_free(packed);
+}
+
+static void send(struct replication *p, struct turn *t, struct topic_batching *q)
+{
+    struct buf payload = {0};
+    bool warm = t->now_us - q->lane_us < TOPIC_BATCHING_WARM;
+    encode(q, &payload);
+    pack(p, &payload);
+    if (p->send(p->send_arg, t, &q->to, buf_bytes(&payload), warm))
+        q->lane_us = t->now_us;
+    p->counts.frames++;
+    p->counts.messages += q->parts_n;
+    p->counts.bytes += payload.len;
+    buf_deinit(&payload);
+    buf_deinit(&q->bytes);
+    q->parts_n = 0;
+    q->due_us = KITH_NEVER;
+    q->sent_us = t->now_us;
+}
+
+static bool full(const struct topic_batching *q)
+{
+    return q->parts_n == TOPIC_BATCHING_ITEMS || q->bytes.len >= TOPIC_BATCHING_BYTES;
+}
+
+void replication_add(struct replication *p, struct turn *t, const struct ulid *to,
+                     const struct topic_item *item, bool urgent)
+{
+    struct topic_batching *q = get(p, to);
+    struct part *part = &q->parts[q->parts_n++];
+    *part = (struct part){.from = q->bytes.len,
+                          .len = item->message.len,
+                          .hops = item->hops,
+                          .before = item->before,
+                          .tree = item->tree};
+    buf_append(&q->bytes, item->message.data, item->message.len);
+    if (full(q)) {
+        send(p, t, q);
+        return;
+    }
+    kith_time due_us = urgent ? t->now_us : q->sent_us + TOPIC_BATCHING_GAP;
+    q->due_us = kith_time_min(q->due_us, due_us);
+    p->due_us = kith_time_min(p->due_us, q->due_us);
+}
+
+static void tidy(struct replication *p, kith_time now_us)
+{
+    struct topic_batching *q, *next;
+    if (now_us < p->tidy_us)
+        return;
+    p->tidy_us = now_us + TOPIC_BATCHING_WARM;
+    TREE_FOREACH_SAFE(q, topic_batching_tree, &p->tree, next)
+    {
+        if (q->parts_n == 0 && now_us - q->sent_us > TOPIC_BATCHING_WARM)
+            drop(p, q);
+    }
+}
+
+void replication_flush(struct replication *p, struct turn *t)
+{
+    struct topic_batching *q;
+    if (t->now_us < p->due_us)
+        return;
+    p->due_us = KITH_NEVER;
+    TREE_FOREACH (q, topic_batching_tree, &p->tree) {
+        if (q->due_us <= t->now_us)
+            send(p, t, q);
+        p->due_us = kith_time_min(p->due_us, q->due_us);
+    }
+    tidy(p, t->now_us);
+}
+
+kith_time replication_deadline(const struct replication *p)
+{
+    return p->due_us;
+}
+
+const struct topic_batching_counts *replication_counts(const struct replication *p)
+{
+    return &p->counts;
+}
+
+/* ---- in ---- */
+
+static int bad(struct topic_batch *ret, struct wire_error *err, const char *why)
+{
+    *ret = (struct topic_batch){0};
+    *err = (struct wire_error){"topic_batch.packed", why};
+    return WIRE_BAD;
+}
+
+int topic_batching_open(struct topic_batch *ret, struct bytes payload, struct arena *mem,
+                        struct wire_error *err)
+{
+    if (topic_batch_decode(ret, payload, mem, err) != 0)
+        return WIRE_BAD;
+    if (ret->packed.len == 0)
+        return 0;
+    size_t len = ret->unpacked_bytes;
+    if (ret->items_n > 0 || len == 0)
+        return bad(ret, err, "either items or packed");
+    uint8_t *plain = arena_alloc(mem, len);
+    if (ZSTD_decompress(plain, len, ret->packed.data, ret->packed.len) != len)
+        return bad(ret, err, "does not match its declared size");
+    if (topic_batch_decode(ret, bytes_of(plain, len), mem, err) != 0)
+        return WIRE_BAD;
+    return ret->packed.len > 0 ? bad(ret, err, "packed twice") : 0;
+}

@@ -1,0 +1,25 @@
+#ifndef KITH_MESH_CANARIES_H
+#define KITH_MESH_CANARIES_H
+/*
+ * Canaries of a service (`traffic:`): a percentage of its requests goes to another version. A canary that performs
+ * badly compared with the others is withdrawn on this host, and gets no requests until `traffic:` changes:
+ *
+ *   errors    many more than the others (canary_analysis.h)
+ *   latency   its mean over at least CANARY_REQUESTS requests exceeds CANARY_SLOWER times the others' mean plus
+ *             CANARY_SLOWER_US. Each sample is capped at CANARY_SLOWEST times the typical latency
+ */
+#include "core/mesh/requests.h"
+
+#define CANARY_REQUESTS  20u
+#define CANARY_SLOWER    3u
+#define CANARY_SLOWER_US 10000u
+#define CANARY_SLOWEST   10u
+
+void canaries_note(struct mesh_service *s, const struct request *r);
+void canaries_evaluate(struct mesh_service *s);
+/* The first one had enough requests to be judged, and was not withdrawn. */
+bool canaries_is_healthy(const struct mesh_service *s);
+/* A window is over (canary_analysis.h). */
+void canaries_fade(struct mesh_service *s);
+
+#endif

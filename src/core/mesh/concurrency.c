@@ -1,0 +1,126 @@
+#include "core/mesh/concurrency.h"
+
+#include "lib/base/isqrt.h"
+
+#define WHOLE     UINT64_C(1000)
+#define COUNT_MAX 4000000u /* more than a host can have open; products of it fit */
+#define RATIO_MAX (100000 * WHOLE)
+
+static uint64_t smaller(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+static uint64_t larger(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
+void concurrency_count(struct concurrency_sample *s, uint32_t open, uint32_t at_once)
+{
+    uint64_t served = smaller(open, at_once);
+
+    s->served = (uint32_t)smaller(s->served + served, COUNT_MAX);
+    s->queued = (uint32_t)smaller(s->queued + (open - served), COUNT_MAX);
+}
+
+void concurrency_add(struct concurrency *c, const struct concurrency_sample *s)
+{
+    if (!s->queued || !c->count)
+        c->unqueued_endpoints = s->endpoints;
+    c->samples[c->next] = *s;
+    c->next = (c->next + 1) % CONCURRENCY_SAMPLES;
+    c->count += c->count < CONCURRENCY_SAMPLES;
+}
+
+/* `back` 0 is the latest. */
+static const struct concurrency_sample *sample_at(const struct concurrency *c, uint32_t back)
+{
+    return &c->samples[(c->next + CONCURRENCY_SAMPLES - 1 - back) % CONCURRENCY_SAMPLES];
+}
+
+struct span {
+    uint32_t samples;
+    uint64_t busy, capacity; /* means, in thousandths of an instance */
+    uint64_t completed;
+    int64_t growth; /* of the queue */
+    bool open;      /* some request was */
+    bool full;      /* all endpoints were, and they were the same ones throughout */
+};
+
+static struct span span_of(const struct concurrency *c, uint32_t at_once, uint32_t now_ms,
+                           uint32_t length_ms)
+{
+    const struct concurrency_sample *last = sample_at(c, 0);
+    struct span ret = {.full = true};
+
+    for (; ret.samples < c->count; ret.samples++) {
+        const struct concurrency_sample *s = sample_at(c, ret.samples);
+
+        if (now_ms - s->at_ms > length_ms)
+            break;
+        ret.busy += s->served * WHOLE / at_once;
+        ret.capacity += s->endpoints * WHOLE;
+        ret.completed = last->completed - s->completed;
+        ret.growth = (int64_t)last->queued - s->queued;
+        ret.open = ret.open || s->served;
+        ret.full = ret.full && s->endpoints == last->endpoints &&
+                   s->served >= (uint64_t)s->endpoints * at_once;
+    }
+    ret.busy /= larger(ret.samples, 1);
+    ret.capacity /= larger(ret.samples, 1);
+    return ret;
+}
+
+/* Arrivals per completion, in thousandths. A count of n has a noise of its square root. */
+static uint64_t arrival_ratio(const struct span *s)
+{
+    int64_t arrived = (int64_t)s->completed + 1 + s->growth;
+
+    if (s->growth <= 0)
+        return arrived > 0 ? (uint64_t)arrived * WHOLE / (s->completed + 1) : 0;
+    uint64_t ratio = (uint64_t)arrived * WHOLE / (s->completed + 1 + isqrt(s->completed));
+
+    return smaller(larger(ratio, WHOLE), RATIO_MAX);
+}
+
+static bool is_standing(const struct concurrency *c, const struct span *s)
+{
+    uint64_t change = (uint64_t)(s->growth < 0 ? -s->growth : s->growth);
+
+    return s->full && s->samples < c->count + (c->count == CONCURRENCY_SAMPLES) &&
+           sample_at(c, 0)->endpoints > c->unqueued_endpoints && change <= isqrt(s->completed) / 4;
+}
+
+static struct concurrency_load load_of(const struct span *s, uint64_t ratio, uint64_t open)
+{
+    uint64_t load = smaller(s->busy * ratio / WHOLE, larger(s->busy, open));
+
+    return (struct concurrency_load){
+        .load = (uint32_t)smaller(load, UINT32_MAX),
+        .ceiling = (uint32_t)smaller(s->capacity * ratio / WHOLE, UINT32_MAX)};
+}
+
+struct concurrency_load concurrency_load(const struct concurrency *c, uint32_t at_once,
+                                         uint32_t now_ms)
+{
+    const struct concurrency_sample *last = sample_at(c, 0);
+    struct span window = span_of(c, at_once, now_ms, CONCURRENCY_WINDOW_MS);
+    struct span recent = span_of(c, at_once, now_ms, CONCURRENCY_RECENT_MS);
+    uint64_t open = ((uint64_t)last->served + last->queued) * WHOLE / at_once;
+
+    if (!window.samples)
+        return (struct concurrency_load){0};
+    struct concurrency_load ret =
+        load_of(&window, is_standing(c, &window) ? WHOLE * 3 / 2 : arrival_ratio(&window), open);
+
+    /* Queues also come and go by chance. */
+    if (recent.growth > 2 * (int64_t)isqrt(recent.completed + 1)) {
+        struct concurrency_load sudden = load_of(&recent, arrival_ratio(&recent), open);
+
+        ret = sudden.load > ret.load ? sudden : ret;
+    }
+    if (!ret.load && (window.open || window.completed))
+        ret.load = 1;
+    return ret;
+}

@@ -1,0 +1,117 @@
+#include "core/mesh/exclusion.h"
+
+#include "lib/base/mem.h"
+
+#include <string.h>
+
+struct search {
+    struct mesh *mesh;
+    exclusion_check *check;
+    void *arg;
+    struct mesh_service **list;
+    uint32_t count;
+    uint32_t shown;     /* the first so many are in mesh.services */
+    struct buf message; /* of the last refusal */
+};
+
+/* Services that HAProxy has already accepted come first: of two that conflict, the changed one is excluded. */
+static void list_services(struct search *x)
+{
+    struct mesh_service *s;
+
+    TREE_FOREACH (s, mesh_services, &x->mesh->services)
+        x->shown++;
+    x->list = mem_alloc((x->shown + 1) * sizeof(struct mesh_service *));
+    for (int changed = 0; changed <= 1; changed++) {
+        TREE_FOREACH (s, mesh_services, &x->mesh->services) {
+            if (s->answers != changed)
+                x->list[x->count++] = s;
+        }
+    }
+}
+
+static void show(struct search *x, uint32_t count)
+{
+    for (; x->shown > count; x->shown--)
+        TREE_REMOVE(mesh_services, &x->mesh->services, x->list[x->shown - 1]);
+    for (; x->shown < count; x->shown++)
+        TREE_INSERT(mesh_services, &x->mesh->services, x->list[x->shown]);
+}
+
+static enum exclusion_verdict check_first(struct search *x, uint32_t count)
+{
+    struct buf message = {0};
+
+    show(x, count);
+    enum exclusion_verdict verdict = x->check(x->arg, &message);
+
+    if (verdict == EXCLUSION_REFUSED) {
+        buf_reset(&x->message);
+        buf_str(&x->message, message.len ? buf_cstr(&message) : "no reason was given");
+    }
+    buf_deinit(&message);
+    return verdict;
+}
+
+/* The first *good services are accepted, and all together are not. Advances *good to the first refused one. */
+static bool bisect(struct search *x, uint32_t *good)
+{
+    for (uint32_t bad = x->count; bad - *good > 1;) {
+        uint32_t middle = *good + (bad - *good) / 2;
+        enum exclusion_verdict verdict = check_first(x, middle);
+
+        if (verdict == EXCLUSION_UNKNOWN)
+            return false;
+        if (verdict == EXCLUSION_ACCEPTED)
+            *good = middle;
+        else
+            bad = middle;
+    }
+    return true;
+}
+
+static void exclude(struct search *x, uint32_t index)
+{
+    struct mesh_service *s = x->list[index];
+
+    show(x, index);
+    x->count--;
+    memmove(&x->list[index], &x->list[index + 1],
+            (x->count - index) * sizeof(struct mesh_service *));
+    s->refusal = arena_bytes(&s->mem, buf_bytes(&x->message));
+    s->configured = s->answers = false;
+    for (uint32_t i = 0; i < s->servers_n; i++)
+        s->servers[i].told = MESH_TOLD_NOTHING;
+    TREE_INSERT(mesh_services, &x->mesh->excluded, s);
+}
+
+uint32_t exclusion_search(struct mesh *m, exclusion_check *check, void *arg)
+{
+    struct search x = {.mesh = m, .check = check, .arg = arg};
+    uint32_t found = 0, good = 0;
+
+    list_services(&x);
+    while (found < EXCLUSION_MAX && good < x.count &&
+           check_first(&x, x.count) == EXCLUSION_REFUSED &&
+           (found || check_first(&x, 0) == EXCLUSION_ACCEPTED) && bisect(&x, &good)) {
+        exclude(&x, good);
+        found++;
+    }
+    show(&x, x.count);
+    mem_free(x.list);
+    buf_deinit(&x.message);
+    return found;
+}
+
+void exclusion_clear(struct mesh *m)
+{
+    struct mesh_service *s, *next;
+
+    TREE_FOREACH_SAFE(s, mesh_services, &m->excluded, next)
+    {
+        TREE_REMOVE(mesh_services, &m->excluded, s);
+        s->refusal = (struct bytes){0};
+        TREE_INSERT(mesh_services, &m->services, s);
+        m->renewed = true;
+    }
+}

@@ -1,0 +1,334 @@
+#include "core/mesh/haproxy_config.h"
+
+#include "core/mesh/haproxy_access.h"
+#include "core/mesh/haproxy_hold.h"
+#include "core/mesh/haproxy_marks.h"
+#include "core/mesh/haproxy_stale.h"
+#include "core/mesh/haproxy_tls.h"
+#include "core/mesh/haproxy_trace.h"
+#include "core/mesh/requests.h"
+#include "core/wire/config_rules.h"
+
+#include <string.h>
+
+/* Connections may be idle for so long: nobody else closes them, so what hangs is ended by the kernel's keep-alives. */
+#define IDLE "24h"
+
+/* A worker that was replaced stays for as long as somebody is connected to it, with all its memory: so many at most. */
+#define SURVIVES "200"
+
+/* A client's connection of HTTP without a request; so long a former worker stays at least. */
+#define KEPT "5m"
+
+/* A connection to another host is there when its certificates were checked, which takes long where many wait for a
+ * processor: whatever is given up is work for nothing, and more of it. */
+#define CONNECT "3s"
+
+/* How long a request waits for an endpoint that has as many as it may have. */
+#define QUEUE "100ms"
+
+/* All headers of a message have to fit into one buffer. The reserve is for those that the ingress adds.
+ *
+ * The size is 64 KiB plus 112 bytes. HAProxy copies the whole buffer of each request that it may retry. With malloc's
+ * overhead, adjacent buffers of exactly 64 KiB are 16 bytes apart within a page. At that distance, memcpy() is 20 times
+ * slower on AMD Zen 3 (glibc bug 30994). With this size, they are 128 bytes apart. */
+#define HEADERS "  tune.bufsize 65648\n  tune.maxrewrite 4096\n  tune.http.maxhdr 256\n"
+
+void haproxy_quote(struct buf *out, struct bytes text)
+{
+    buf_byte(out, '"');
+    for (size_t i = 0; i < text.len; i++) {
+        uint8_t c = text.data[i];
+
+        if (c == '\n')
+            buf_str(out, "\\n");
+        else if (c == '"' || c == '\\' || c == '$')
+            buf_printf(out, "\\%c", c);
+        else if (c < ' ' || c == 0x7f)
+            buf_printf(out, "\\x%02x", c);
+        else
+            buf_byte(out, c);
+    }
+    buf_byte(out, '"');
+}
+
+static void write_backend_name(struct buf *out, const struct mesh_service *s, uint32_t trial)
+{
+    buf_append(out, s->name.data, s->name.len);
+    if (trial)
+        buf_printf(out, ".%u", (unsigned)trial);
+}
+
+void haproxy_server(struct buf *out, const struct mesh_service *s, const struct mesh_server *server)
+{
+    write_backend_name(out, s, server->trial);
+    buf_printf(out, "/%s", ulid_text(&server->id).s);
+}
+
+void haproxy_server_options(struct buf *out, const struct mesh *m, const struct mesh_service *s,
+                            const struct mesh_server *server)
+{
+    haproxy_tls_server(out, m, s, server);
+    buf_str(out, s->spec.http2 ? " proto h2" : "");
+    buf_printf(out, " id %u", (unsigned)server->number);
+}
+
+/* ---- the parts of the file ---- */
+
+static void write_global(struct buf *out, const struct mesh *m, const struct haproxy_setup *setup)
+{
+    buf_str(out, "# Written by kithd: do not change it.\nglobal\n  default-path config\n");
+    if (setup->user && *setup->user)
+        buf_printf(out, "  user %s\n", setup->user);
+    if (setup->log)
+        buf_printf(out, "  log unix@%s len %u format raw local0\n", setup->log, REQUEST_LINE_MAX);
+    buf_printf(out,
+               "  stats socket unix@" HAPROXY_SOCKET " mode 600 level admin expose-fd listeners\n"
+               "  hard-stop-after " IDLE "\n"
+               "  mworker-max-reloads " SURVIVES "\n" HEADERS,
+               setup->socket);
+    haproxy_ingress_global(out, &setup->entry);
+    haproxy_hold_global(out, m);
+    buf_str(out, "defaults\n"
+                 "  log global\n"
+                 "  timeout connect " CONNECT "\n"
+                 "  timeout client " IDLE "\n"
+                 "  timeout server " IDLE "\n"
+                 "  timeout tunnel " IDLE "\n"
+                 "  timeout http-request 1m\n"
+                 "  timeout http-keep-alive " KEPT "\n"
+                 "  timeout queue " QUEUE "\n"
+                 "  option clitcpka\n"
+                 "  option srvtcpka\n"
+                 "  option idle-close-on-response\n"
+                 "  option redispatch 1\n"
+                 "  retries 2\n");
+}
+
+/* HAProxy refuses an empty body, and any body with status 204 or 304 (RFC 9110, 6.4.1). */
+static void write_body(struct buf *out, const struct mesh_answer *answer)
+{
+    struct bytes type = config_rules_content_type(answer->type);
+
+    if (!answer->text.len || answer->status == 204 || answer->status == 304)
+        return;
+    buf_str(out, " content-type ");
+    haproxy_quote(out, type.len ? type : bytes_str("text/plain"));
+    buf_str(out, " string ");
+    haproxy_quote(out, answer->text);
+}
+
+static void write_fallback(struct buf *out, const struct mesh *m, const struct mesh_service *s)
+{
+    const struct mesh_spec *spec = &s->spec;
+    struct buf none = {0};
+
+    /* A worker that was replaced has no server any more, whoever is there. */
+    buf_printf(&none, "{ nbsrv(" BYTES_FMT ") eq 0 } !{ stopping }", BYTES_ARG(s->name));
+    const struct mesh_service *other = spec->fallback.len ? mesh_find(m, spec->fallback) : NULL;
+
+    if (other && other->spec.kind == spec->kind)
+        buf_printf(out, "  use_backend " BYTES_FMT " if %s\n", BYTES_ARG(spec->fallback),
+                   buf_cstr(&none));
+    haproxy_stale_rules(out, s, buf_cstr(&none));
+    if (spec->answer.status && spec->kind == MESH_KIND_HTTP) {
+        /* `return` would come before what is kept; the other is for all that HAProxy answers itself. */
+        buf_printf(out, "  http-%s status %u", spec->answer.stale_ms ? "error" : "request return",
+                   spec->answer.status);
+        write_body(out, &spec->answer);
+        if (!spec->answer.stale_ms)
+            buf_printf(out, " if %s", buf_cstr(&none));
+        buf_byte(out, '\n');
+    }
+    buf_deinit(&none);
+}
+
+/* A trial is another service, or endpoints of this one. */
+static void write_trials(struct buf *out, const struct mesh *m, const struct mesh_service *s)
+{
+    uint32_t below = 0;
+
+    for (uint32_t i = 0; i < s->spec.traffic_n; i++) {
+        const struct mesh_service *other = mesh_find(m, s->spec.traffic[i].tag);
+
+        below += s->spec.traffic[i].ppm;
+        struct buf to = {0};
+
+        if (other && other != s && other->spec.kind == s->spec.kind && !s->spec.traffic[i].tag_only)
+            write_backend_name(&to, other, 0);
+        else
+            write_backend_name(&to, s, i + 1);
+        buf_printf(out, "  use_backend %s if { var(txn.share) -m int lt %u } { nbsrv(%s) gt 0 } !",
+                   buf_cstr(&to), (unsigned)below, buf_cstr(&to));
+        haproxy_marks_withdrawn(out, s, i);
+        buf_byte(out, '\n');
+        buf_deinit(&to);
+    }
+}
+
+/* A worker that was replaced hears of no server that comes or goes, and has its clients' connections until each has had
+ * one more answer. What they ask for goes to the worker that listens there now. */
+#define AGAIN_WAYS                                                                                 \
+    "backend .again.http\n  mode http\n  server here 0.0.0.0\n"                                    \
+    "backend .again.http2\n  mode http\n  server here 0.0.0.0 proto h2\n"
+#define AGAIN "  use_backend .again.%s if { stopping }\n"
+
+/* Every connection from the ingress has a loopback address, which says nothing about the client. */
+#define REAL_CLIENT "  http-request set-src req.hdr_ip(x-real-ip) if { var(sess.as) -m beg _in }\n"
+
+static void write_frontend(struct buf *out, const struct mesh *m, const struct mesh_service *s)
+{
+    bool http = s->spec.kind == MESH_KIND_HTTP;
+
+    /* Not by the backend's name: `show stat NAME` would be about the first of the two. */
+    buf_printf(out, "frontend " BYTES_FMT ":\n  bind " BYTES_FMT "\n  mode %s\n",
+               BYTES_ARG(s->name), BYTES_ARG(s->address), http ? "http" : "tcp");
+    haproxy_callers(out, s);
+    if (http) {
+        buf_printf(out,
+                   "  log-format \"" BYTES_FMT
+                   " %%b %%s %%ST %%ts %%rc %%[var(txn.us)] us %%Tw %%lc %%[var(sess.as)]%s\"\n"
+                   "  http-request set-var(txn.at) date(0,us)\n"
+                   "  http-response set-var(txn.us) date(0,us),sub(txn.at)\n",
+                   BYTES_ARG(s->name), haproxy_trace_format(&m->tracing));
+        haproxy_trace_rules(out, &m->tracing);
+        buf_printf(out, AGAIN, s->spec.http2 ? "http2" : "http");
+    } else {
+        buf_printf(out, "  log-format \"" BYTES_FMT " %%b %%s 0 %%ts %%rc %%Tc ms 0 %%lc _\"\n",
+                   BYTES_ARG(s->name));
+    }
+    if (http && s->spec.host.len && s->spec.balance == BALANCING_HASH)
+        buf_str(out, REAL_CLIENT);
+    if (s->spec.traffic_n)
+        buf_printf(out, "  %s set-var(txn.share) rand(1000000)\n",
+                   http ? "http-request" : "tcp-request content");
+    write_fallback(out, m, s);
+    haproxy_hold_rules(out, s);
+    write_trials(out, m, s);
+    buf_printf(out, "  default_backend " BYTES_FMT "\n", BYTES_ARG(s->name));
+}
+
+static void write_balance(struct buf *out, const struct mesh_spec *spec)
+{
+    switch (spec->balance) {
+    case BALANCING_ADAPTIVE:
+    case BALANCING_LEAST_CONNECTIONS:
+        buf_str(out, "  balance leastconn\n");
+        break;
+    case BALANCING_ROUND_ROBIN:
+    case BALANCING_WEIGHTED:
+    case BALANCING_RESPONSE_TIME:
+        buf_str(out, "  balance roundrobin\n");
+        break;
+    case BALANCING_HASH:
+        if (config_rules_is_token(spec->header))
+            buf_printf(out, "  balance hdr(" BYTES_FMT ")\n", BYTES_ARG(spec->header));
+        else if (config_rules_is_token(spec->cookie))
+            buf_printf(out, "  balance hash req.cook(" BYTES_FMT ")\n", BYTES_ARG(spec->cookie));
+        else
+            buf_str(out, "  balance source\n");
+        buf_str(out, "  hash-type consistent\n");
+        break;
+    }
+}
+
+/* Only what may be asked twice is, once it may have reached a server (RFC 9110, 9.2.2). */
+#define RETRIES                                                                                    \
+    "  retry-on conn-failure empty-response 502 503 504\n"                                         \
+    "  http-request disable-l7-retry unless { method GET HEAD OPTIONS TRACE PUT DELETE }\n"
+
+static void write_backend(struct buf *out, const struct mesh *m, struct mesh_service *s,
+                          uint32_t trial)
+{
+    bool http = s->spec.kind == MESH_KIND_HTTP;
+
+    buf_str(out, "backend ");
+    write_backend_name(out, s, trial);
+    buf_printf(out, "\n  mode %s\n%s", http ? "http" : "tcp", http ? RETRIES : "");
+    if (http) {
+        /* On an HTTP/2 connection that clients share, one slow reader would stall the others. */
+        buf_printf(out, "  http-reuse %s\n", s->spec.http2 ? "safe" : "always");
+        buf_str(out, "  http-request disable-l7-retry if ");
+        haproxy_marks_bare(out, s);
+        buf_printf(out, "\n  timeout server %u\n",
+                   (unsigned)(s->spec.answer_ms ? s->spec.answer_ms : HAPROXY_ANSWER_MS));
+    }
+    write_balance(out, &s->spec);
+    for (uint32_t i = 0; i < s->servers_n; i++) {
+        struct mesh_server *server = &s->servers[i];
+
+        if (!server->wanted || server->trial != trial)
+            continue;
+        haproxy_tls_loaded(m, server);
+        buf_printf(out, "  server %s ", ulid_text(&server->id).s);
+        haproxy_server_options(out, m, s, server);
+        buf_printf(out, " weight %u maxconn %u\n", (unsigned)server->weight,
+                   (unsigned)server->limit);
+    }
+}
+
+/* What the file has not, nobody has to delete. */
+static void note(struct mesh_service *s)
+{
+    for (uint32_t i = 0; i < s->servers_n; i++) {
+        struct mesh_server *server = &s->servers[i];
+
+        server->told = server->wanted ? MESH_TOLD_SERVES : MESH_TOLD_NOTHING;
+        server->told_weight = server->weight;
+        server->told_limit = server->limit;
+        server->failed = 0;
+    }
+    s->numbers.told_withdrawn = s->numbers.withdrawn;
+    s->numbers.told_bare = s->numbers.bare;
+    s->configured = true;
+}
+
+static bool is_known(const struct mesh *m, struct bytes frontend)
+{
+    if (bytes_equal_str(frontend, HAPROXY_ENTRY) || bytes_equal_str(frontend, HAPROXY_SHUT))
+        return m->tls.on;
+    if (bytes_equal_str(frontend, MESH_RELAY_ENTRY))
+        return m->relay.on;
+    if (!frontend.len || frontend.data[0] == '.')
+        return true; /* it comes with others, or by this host's own settings */
+    frontend.len--;  /* see write_frontend() */
+    return mesh_find(m, frontend) != NULL;
+}
+
+bool haproxy_config_covers(const struct mesh *m, struct bytes former)
+{
+    static const char word[] = "frontend ";
+    const size_t word_len = sizeof(word) - 1;
+    bool known = true;
+
+    while (known && former.len) {
+        const uint8_t *end = memchr(former.data, '\n', former.len);
+        size_t len = end ? (size_t)(end - former.data) : former.len;
+
+        if (len > word_len && !memcmp(former.data, word, word_len))
+            known = is_known(m, bytes_of(former.data + word_len, len - word_len));
+        len += end != NULL;
+        former = bytes_of(former.data + len, former.len - len);
+    }
+    return known;
+}
+
+void haproxy_config(struct buf *out, struct mesh *m, const struct haproxy_setup *setup)
+{
+    struct mesh_service *s;
+
+    write_global(out, m, setup);
+    haproxy_tls_listener(out, m);
+    mesh_relay_config(out, m);
+    buf_str(out, AGAIN_WAYS);
+    haproxy_hold_ways(out, m);
+    haproxy_stale_ways(out, m);
+    haproxy_entry(out, m, &setup->entry);
+    TREE_FOREACH (s, mesh_services, &m->services) {
+        write_frontend(out, m, s);
+        for (uint32_t trial = 0; trial <= s->spec.traffic_n; trial++)
+            write_backend(out, m, s, trial);
+        note(s);
+    }
+    m->renewed = false;
+}

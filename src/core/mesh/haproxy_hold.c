@@ -1,0 +1,90 @@
+#include "core/mesh/haproxy_hold.h"
+
+#define LOOK_MS 20 /* whether somebody can answer by now */
+#define SINCE   "kith-held-since"
+
+/* HAProxy ends what it runs for a client that goes away without a word to it: so a place is free again by itself. A
+ * worker that is replaced hands on what it holds, with a header that says since when: else who reads its file often
+ * would hold a request for ever. */
+static const char LUA[] =
+    "-- Written by kithd: do not change it.\n"
+    "local taken = {}\n"
+    "local function stopping(txn)\n"
+    "  local flag = txn.f:stopping() -- a number before HAProxy 3.2\n"
+    "  return flag == true or flag == 1\n"
+    "end\n"
+    "local function hold(txn, name, most, seconds)\n"
+    "  local now, place = core.now().sec, 1\n"
+    "  local held = txn.http and txn.http:req_get_headers()['" SINCE "']\n"
+    "  local since = math.min(held and tonumber(held[0]) or now, now)\n"
+    "  while (taken[place] or 0) > now do place = place + 1 end\n"
+    "  txn:log(core.info, name .. ' ' .. name .. ' <NOSRV> 0 CH 0 0 us 0 0')\n"
+    "  if place > tonumber(most) then return end\n"
+    "  local over = since + tonumber(seconds)\n"
+    "  taken[place] = over + 1\n"
+    "  while txn.f:nbsrv(name) == 0 and not stopping(txn) and core.now().sec < over do\n"
+    "    core.msleep(%d)\n"
+    "  end\n"
+    "  taken[place] = 0\n"
+    "  if not txn.http then return end\n"
+    "  txn.http:req_del_header('" SINCE "')\n"
+    "  if stopping(txn) then txn.http:req_add_header('" SINCE "', tostring(since)) end\n"
+    "end\n"
+    "core.register_action('kith_hold', {'tcp-req', 'http-req'}, hold, 3)\n";
+
+void haproxy_hold_file(struct buf *out)
+{
+    buf_printf(out, LUA, LOOK_MS);
+}
+
+static bool any(const struct mesh *m)
+{
+    struct mesh_service *s;
+
+    TREE_FOREACH (s, mesh_services, (struct mesh_services *)(uintptr_t)&m->services) {
+        if (s->held)
+            return true;
+    }
+    return false;
+}
+
+void haproxy_hold_global(struct buf *out, const struct mesh *m)
+{
+    if (any(m))
+        buf_str(out,
+                "  .if feature(LUA)\n"
+                "  .if version_atleast(3.2)\n  tune.lua.bool-sample-conversion normal\n  .endif\n"
+                "  lua-load " HAPROXY_HOLD "\n  .endif\n");
+}
+
+/* For connections as for requests, see haproxy_config.c. */
+void haproxy_hold_ways(struct buf *out, const struct mesh *m)
+{
+    if (any(m))
+        buf_str(out, "backend .again.tcp\n  mode tcp\n  server here 0.0.0.0\n");
+}
+
+void haproxy_hold_rules(struct buf *out, const struct mesh_service *s)
+{
+    bool http = s->spec.kind == MESH_KIND_HTTP;
+    struct buf none = {0};
+
+    if (!s->held || s->spec.fallback.len || s->spec.answer.status)
+        return;
+    buf_printf(&none, "{ nbsrv(" BYTES_FMT ") eq 0 }", BYTES_ARG(s->name));
+    buf_str(out, "  .if feature(LUA)\n");
+    if (!http) /* Lua may wait for so long */
+        buf_printf(out, "  tcp-request inspect-delay %ds\n", HAPROXY_HOLD_S + 1);
+    buf_printf(out, "  %s lua.kith_hold " BYTES_FMT " %d %d if %s\n  .endif\n",
+               http ? "http-request" : "tcp-request content", BYTES_ARG(s->name), HAPROXY_HOLD_MOST,
+               HAPROXY_HOLD_S, buf_cstr(&none));
+    if (http)
+        buf_printf(out,
+                   "  http-request return status 503 content-type text/plain hdr Retry-After 5 "
+                   "string \"" BYTES_FMT " has no instance yet: it is being started\" "
+                   "if %s !{ stopping }\n",
+                   BYTES_ARG(s->name), buf_cstr(&none));
+    else
+        buf_printf(out, "  use_backend .again.tcp if %s { stopping }\n", buf_cstr(&none));
+    buf_deinit(&none);
+}

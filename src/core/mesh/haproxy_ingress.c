@@ -1,0 +1,341 @@
+#include "core/mesh/haproxy_ingress.h"
+
+#include "core/mesh/haproxy_config.h"
+#include "core/mesh/haproxy_forwarded.h"
+#include "core/wire/config_rules.h"
+#include "core/wire/ingress_names.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define HTTPS      "https://"
+#define FRONTEND   "frontend .entry\n"
+#define BIND       "  bind "
+#define HEALTH_MAP "health.map"
+
+/* The default of 64 KiB limits an upload to 1.3 MB/s at a round trip of 50 ms. Before 2.8 there is one setting for
+ * clients and servers. */
+#define WINDOW                                                                                     \
+    "  .if version_atleast(2.8)\n  tune.h2.fe.initial-window-size 1048576\n"                       \
+    "  .else\n  tune.h2.initial-window-size 1048576\n  .endif\n"
+
+#define HEALTH                                                                                     \
+    "  acl health path " HAPROXY_HEALTH_PATH "\n"                                                  \
+    "  http-request set-var(txn.until) str(until),map_str_int(" HEALTH_MAP ",0) if health\n"       \
+    "  http-request return status 200 content-type text/plain hdr cache-control no-store "         \
+    "string \"ok\\n\" if health { date,sub(txn.until) -m int lt 0 }\n"                             \
+    "  http-request return status 503 content-type text/plain hdr cache-control no-store "         \
+    "string \"unavailable\\n\" if health\n"
+
+/* The host name in lower case, without its port and last dot. */
+#define NAME                                                                                       \
+    "  http-request set-var(txn.name) 'req.fhdr(host),lower,regsub(\"[.]?(:[0-9]*)?$\",\"\")'\n"
+
+/* A name that no service has exactly is replaced by its wildcard. */
+#define WILDCARD                                                                                   \
+    "  http-request set-var(txn.name) 'var(txn.name),regsub(\"^[^.]+[.]\",\"*.\")' unless exact\n"
+
+/* The service's frontend logs each request, with one exception: if an instance closes its connection without a
+ * response, HAProxy closes a reused client connection silently, so that the client retries. That client is the
+ * ingress, which responds with 502. So it logs the requests for which it has received no response. */
+#define UNANSWERED_FORMAT                                                                          \
+    "  log-format \"- %b <NOSRV> %ST %ts 0 - us 0 0 _in\"\n  error-log-format -\n"                 \
+    "  option dontlognull\n  http-request set-log-level silent\n"
+#define UNANSWERED_RULES "  http-request set-log-level info\n  http-response set-log-level silent\n"
+
+/* ---- settings and health ---- */
+
+bool haproxy_ingress_take(struct mesh_ingress *in, const struct effect_ingress *e, int64_t now_s)
+{
+    struct buf trusted = {0};
+
+    haproxy_forwarded_list(&trusted, e->trusted_proxies, e->trusted_proxies_n);
+    bool changed = !bytes_equal(buf_bytes(&trusted), buf_bytes(&in->trusted));
+
+    buf_deinit(&in->trusted);
+    in->trusted = trusted;
+    in->healthy_until_s = e->healthy ? now_s + HAPROXY_HEALTH_S : 0;
+    return changed;
+}
+
+void haproxy_ingress_files(struct haproxy_files *f, struct mesh_ingress *in)
+{
+    struct buf text = {0};
+
+    if (!in->configured)
+        return;
+    in->told_until_s = in->healthy_until_s;
+    buf_printf(&text, "until %lld\n", (long long)in->told_until_s);
+    haproxy_files_add(f, HEALTH_MAP, &text);
+    buf_append(&text, in->trusted.data, in->trusted.len);
+    haproxy_files_add(f, HAPROXY_TRUSTED, &text);
+    buf_deinit(&text);
+}
+
+void haproxy_ingress_steps(struct buf *out, struct mesh_ingress *in)
+{
+    if (!in->configured || in->told_until_s == in->healthy_until_s)
+        return;
+    in->told_until_s = in->healthy_until_s;
+    buf_printf(out, "set map " HEALTH_MAP " until %lld\n", (long long)in->told_until_s);
+}
+
+/* ---- listeners ---- */
+
+bool haproxy_entry_is_https(const char *address)
+{
+    return bytes_starts(bytes_str(address), bytes_str(HTTPS));
+}
+
+/* HAProxy refuses the whole file for a certificate that it cannot use. */
+static bool is_open(const struct haproxy_entry *entry, uint32_t i)
+{
+    return entry->certificates || entry->managed || !haproxy_entry_is_https(entry->addresses[i]);
+}
+
+static bool any_open(const struct haproxy_entry *entry)
+{
+    uint32_t i = 0;
+
+    while (i < entry->addresses_n && !is_open(entry, i))
+        i++;
+    return i < entry->addresses_n;
+}
+
+const char *haproxy_entry_socket(const char *address)
+{
+    return haproxy_entry_is_https(address) ? address + bytes_str(HTTPS).len : address;
+}
+
+static void write_certificates(struct buf *out, const struct haproxy_entry *entry)
+{
+    buf_str(out, " ssl");
+    if (entry->certificates) {
+        buf_str(out, " crt ");
+        haproxy_quote(out, bytes_str(entry->certificates));
+    }
+    if (entry->managed) /* the first of the list must not become the default for other names */
+        buf_printf(out, " crt-list " HAPROXY_CERTIFICATES "%s",
+                   entry->certificates ? "" : " strict-sni");
+    buf_str(out, " alpn h2,http/1.1 ssl-min-ver TLSv1.2");
+}
+
+static void write_binds(struct buf *out, const struct haproxy_entry *entry)
+{
+    for (uint32_t i = 0; i < entry->addresses_n; i++) {
+        const char *socket = haproxy_entry_socket(entry->addresses[i]);
+
+        if (!is_open(entry, i))
+            continue;
+        buf_printf(out, BIND "%s%s", socket, entry->v6only && *socket == '[' ? " v6only" : "");
+        if (haproxy_entry_is_https(entry->addresses[i]))
+            write_certificates(out, entry);
+        buf_byte(out, '\n');
+    }
+}
+
+/* The port at which the cluster's certificates are served; empty: they are not. */
+static struct bytes managed_port(const struct haproxy_entry *entry)
+{
+    for (uint32_t i = 0; entry->managed && i < entry->addresses_n; i++) {
+        struct bytes address = bytes_str(entry->addresses[i]);
+        size_t from = address.len;
+
+        if (!haproxy_entry_is_https(entry->addresses[i]))
+            continue;
+        while (address.data[from - 1] != ':')
+            from--;
+        return bytes_of(address.data + from, address.len - from);
+    }
+    return (struct bytes){0};
+}
+
+/* Removes the first line from *text and returns it, with its newline. */
+static struct bytes next_line(struct bytes *text)
+{
+    const uint8_t *end = memchr(text->data, '\n', text->len);
+    struct bytes line = bytes_of(text->data, end ? (size_t)(end - text->data) + 1 : text->len);
+
+    *text = bytes_of(text->data + line.len, text->len - line.len);
+    return line;
+}
+
+struct bytes haproxy_ingress_binds(struct bytes config)
+{
+    struct bytes binds = {0};
+
+    while (config.len && !bytes_equal_str(next_line(&config), FRONTEND))
+        ;
+    while (config.len && !bytes_starts(config, bytes_str(BIND)))
+        (void)next_line(&config);
+    binds.data = config.data;
+    while (config.len && bytes_starts(config, bytes_str(BIND)))
+        binds.len += next_line(&config).len;
+    return binds;
+}
+
+bool haproxy_ingress_has(struct bytes binds, const char *socket)
+{
+    struct bytes wanted = bytes_str(socket);
+    size_t skip = bytes_str(BIND).len;
+
+    while (binds.len) {
+        struct bytes line = next_line(&binds), rest = bytes_of(line.data + skip, line.len - skip);
+
+        if (rest.len > wanted.len && bytes_starts(rest, wanted) && rest.data[wanted.len] <= ' ')
+            return true;
+    }
+    return false;
+}
+
+void haproxy_ingress_global(struct buf *out, const struct haproxy_entry *entry)
+{
+    if (any_open(entry))
+        buf_str(out, WINDOW);
+}
+
+/* ---- routes ---- */
+
+/* Without trailing slashes. */
+static struct bytes route_path(const struct mesh_service *s)
+{
+    struct bytes path = s->spec.path;
+
+    while (path.len && path.data[path.len - 1] == '/')
+        path.len--;
+    return path;
+}
+
+/* Of one host name the longest path first. */
+static int by_path(const void *a, const void *b)
+{
+    const struct mesh_service *x = *(const struct mesh_service *const *)a,
+                              *y = *(const struct mesh_service *const *)b;
+
+    if (route_path(x).len != route_path(y).len)
+        return route_path(x).len < route_path(y).len ? 1 : -1;
+    return bytes_compare(x->name, y->name);
+}
+
+/* At the address by which it is known there that the call is from outside. */
+static const struct pair *outside(const struct mesh_service *s)
+{
+    for (uint32_t i = 0; i < s->callers_n && s->spec.host.len; i++) {
+        if (s->callers[i].key.len && s->callers[i].key.data[0] == '_' && s->callers[i].value.len)
+            return &s->callers[i];
+    }
+    return NULL;
+}
+
+static bool is_routed(const struct mesh_service *s)
+{
+    struct buf why = {0};
+    bool routed = outside(s) && s->spec.kind == MESH_KIND_HTTP &&
+                  config_rules_ingress(&s->spec, &why) &&
+                  (!s->spec.path.len || config_rules_is_path(s->spec.path));
+
+    buf_deinit(&why);
+    return routed;
+}
+
+static struct bytes route_name(const struct mesh_service *s, uint32_t index)
+{
+    struct bytes host = ingress_names_get(&s->spec, index).host;
+
+    host.len -= host.data[host.len - 1] == '.';
+    return host;
+}
+
+static void write_wildcards(struct buf *out, const struct mesh_service *const *list, uint32_t n)
+{
+    size_t before = out->len;
+    bool any = false;
+
+    for (uint32_t i = 0; i < n; i++) {
+        for (uint32_t k = 0; k < ingress_names_count(&list[i]->spec); k++) {
+            struct bytes name = route_name(list[i], k);
+
+            any = any || ingress_name_is_wildcard(name);
+            buf_printf(out, "  acl exact var(txn.name) -i -m str -- " BYTES_FMT "\n",
+                       BYTES_ARG(name));
+        }
+    }
+    if (any)
+        buf_str(out, WILDCARD);
+    else
+        out->len = before;
+}
+
+static void write_way(struct buf *out, const struct mesh_service *s, struct bytes name)
+{
+    struct bytes path = route_path(s);
+    struct buf prefix = {0};
+
+    buf_printf(out,
+               "  use_backend " HAPROXY_INGRESS_BACKEND BYTES_FMT
+               " if { var(txn.name) -i -m str -- " BYTES_FMT " }",
+               BYTES_ARG(s->name), BYTES_ARG(name));
+    if (path.len) { /* /shop and what is below it, not /shops */
+        buf_printf(&prefix, BYTES_FMT "/", BYTES_ARG(path));
+        buf_str(out, " { path,concat(/) -m beg ");
+        haproxy_quote(out, buf_bytes(&prefix));
+        buf_str(out, " }");
+    }
+    buf_byte(out, '\n');
+    buf_deinit(&prefix);
+}
+
+/* HTTP/2 connections are not shared between clients, because one slow reader would stall the others. */
+static void write_backend(struct buf *out, const struct mesh_service *s)
+{
+    buf_printf(out,
+               "backend " HAPROXY_INGRESS_BACKEND BYTES_FMT
+               "\n  mode http\n  http-reuse %s\n  server here " BYTES_FMT "%s\n",
+               BYTES_ARG(s->name), s->spec.http2 ? "safe" : "always", BYTES_ARG(outside(s)->value),
+               s->spec.http2 ? " proto h2" : "");
+}
+
+void haproxy_entry(struct buf *out, struct mesh *m, const struct haproxy_entry *entry)
+{
+    struct mesh_service *s;
+    struct arena mem = {0};
+    uint32_t n = 0;
+
+    m->ingress.configured = any_open(entry);
+    m->https.configured = managed_port(entry).len > 0;
+    if (!m->ingress.configured)
+        return;
+    TREE_FOREACH (s, mesh_services, &m->services)
+        n++;
+    const struct mesh_service **list = arena_array(&mem, n, sizeof(*list));
+
+    n = 0;
+    TREE_FOREACH (s, mesh_services, &m->services) {
+        if (is_routed(s))
+            list[n++] = s;
+    }
+    if (n > 1)
+        qsort(list, n, sizeof(*list), by_path);
+    buf_str(out, FRONTEND "  mode http\n");
+    write_binds(out, entry);
+    buf_str(out, UNANSWERED_FORMAT HEALTH NAME);
+    haproxy_https_challenge(out, &m->https);
+    write_wildcards(out, list, n);
+    haproxy_forwarded_rules(out, m->ingress.trusted.len > 0);
+    if (m->https.configured)
+        haproxy_https_location(out, managed_port(entry));
+    for (uint32_t i = 0; i < n; i++) {
+        for (uint32_t k = 0; k < ingress_names_count(&list[i]->spec); k++)
+            write_way(out, list[i], route_name(list[i], k));
+    }
+    buf_str(out, "  default_backend .nothing\nbackend .nothing\n  mode http\n"
+                 "  http-request return status 404 content-type text/plain string "
+                 "\"nothing is here\"\n");
+    for (uint32_t i = 0; i < n; i++) {
+        write_backend(out, list[i]);
+        if (m->https.configured && !list[i]->spec.no_redirect)
+            buf_str(out, HAPROXY_REDIRECT);
+        buf_str(out, UNANSWERED_RULES);
+    }
+    arena_deinit(&mem);
+}

@@ -1,0 +1,94 @@
+#include "core/mesh/haproxy_stale.h"
+
+#define NEVER ".never" /* nothing is ever stored there */
+
+#define CONTROL_LINES 4 /* a response with more Cache-Control headers is not stored */
+
+static bool has_stale(const struct mesh_service *s)
+{
+    return s->spec.kind == MESH_KIND_HTTP && s->spec.answer.stale_ms;
+}
+
+static unsigned stale_s(const struct mesh_service *s)
+{
+    return s->spec.answer.stale_ms < 1000 ? 1 : s->spec.answer.stale_ms / 1000;
+}
+
+/* HAProxy truncates the name of a cache to 32 characters. The address is shorter than that, and unique. */
+static struct bytes cache_name(const struct mesh_service *s)
+{
+    return s->address;
+}
+
+static void write_cache(struct buf *out, struct bytes name, unsigned mb, unsigned most_s)
+{
+    buf_printf(out,
+               "cache " BYTES_FMT "\n  total-max-size %u\n  max-object-size %u\n  max-age %u\n"
+               "  process-vary on\n",
+               BYTES_ARG(name), mb, mb << 16, most_s);
+}
+
+void haproxy_stale_ways(struct buf *out, const struct mesh *m)
+{
+    struct mesh_service *s;
+    bool any = false;
+
+    TREE_FOREACH (s, mesh_services, (struct mesh_services *)(uintptr_t)&m->services) {
+        if (!has_stale(s))
+            continue;
+        if (!any)
+            write_cache(out, bytes_str(NEVER), /* mb= */ 1, /* most_s= */ 1);
+        any = true;
+        write_cache(out, cache_name(s), HAPROXY_STALE_MB, stale_s(s));
+    }
+}
+
+/* Of whom it is to be: with a cookie, or a query that is no part of the address, as Elasticsearch's clients send. What
+ * somebody asks for when he reloads a page is to be new, if it can be. Who says nothing of compression may be unable to
+ * read it, though HAProxy takes it that he can. */
+#define USE                                                                                         \
+    "  http-request set-var(txn.own) bool(true) if { req.hdr(cookie) -m found } || "                \
+    "{ req.hdr_val(content-length) gt 0 } || { req.hdr(transfer-encoding) -m found }\n"             \
+    "  http-request del-header cache-control if %s\n"                                               \
+    "  http-request del-header pragma if %s\n"                                                      \
+    "  http-request set-header accept-encoding identity if !{ req.hdr(accept-encoding) -m found } " \
+    "%s\n"                                                                                          \
+    "  http-request cache-use " BYTES_FMT " if !{ var(txn.own) -m found } %s\n"                     \
+    "  http-request cache-use " NEVER " unless %s\n"
+
+/* By what its answer says it may be used for some seconds, or not at all: it gets our time while it is stored. What is
+ * compressed is so for some only, also where the server does not say it (nginx without gzip_vary). */
+#define KEEPS                                                                                      \
+    "  http-response set-var(txn.keeps) bool(true) if !{ var(txn.own) -m found } "                 \
+    "!{ res.hdr(set-cookie) -m found } !{ res.hdr(cache-control) -i -m sub no-store private } "    \
+    "{ res.fhdr_cnt(cache-control) le %d }\n"                                                      \
+    "  http-response add-header vary accept-encoding if { var(txn.keeps) -m found } "              \
+    "{ res.hdr(content-encoding) -m found } !{ res.hdr(vary) -i -m sub accept-encoding }\n"
+#define SAVE                                                                                       \
+    "  http-response set-var(txn.control%d) res.fhdr(cache-control,%d) if { var(txn.keeps) -m found }\n"
+#define STORE                                                                                      \
+    "  http-response set-header cache-control max-age=%u if { var(txn.keeps) -m found }\n"         \
+    "  http-response cache-store " BYTES_FMT " if { var(txn.keeps) -m found }\n"                   \
+    "  http-response del-header cache-control if { var(txn.keeps) -m found }\n"
+#define RESTORE                                                                                    \
+    "  http-response add-header cache-control %%[var(txn.control%d)] if { var(txn.control%d) -m found }\n"
+
+/* RFC 9111, 4.2.4: who gets it is to know. */
+#define TELL                                                                                       \
+    "  http-after-response set-header cache-control no-cache if { res.hdr(age) -m found } %s\n"    \
+    "  http-after-response set-header warning \"110 - \\\"Response is Stale\\\"\" if "             \
+    "{ res.hdr(age) -m found } %s\n"
+
+void haproxy_stale_rules(struct buf *out, const struct mesh_service *s, const char *none)
+{
+    if (!has_stale(s))
+        return;
+    buf_printf(out, USE, none, none, none, BYTES_ARG(cache_name(s)), none, none);
+    buf_printf(out, KEEPS, CONTROL_LINES);
+    for (int line = 1; line <= CONTROL_LINES; line++)
+        buf_printf(out, SAVE, line, line);
+    buf_printf(out, STORE, stale_s(s), BYTES_ARG(cache_name(s)));
+    for (int line = 1; line <= CONTROL_LINES; line++)
+        buf_printf(out, RESTORE, line, line);
+    buf_printf(out, TELL, none, none);
+}

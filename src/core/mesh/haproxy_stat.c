@@ -1,0 +1,102 @@
+#include "core/mesh/haproxy_stat.h"
+
+#include "core/mesh/steering.h"
+#include "lib/base/ascii.h"
+
+#include <string.h>
+
+/* Columns, from 0 (HAProxy's management.txt, 9.1). */
+#define SERVER 1
+#define QCUR   2  /* requests that wait for it, */
+#define SCUR   4  /* and those that it has */
+#define ECON   13 /* connections that failed, */
+#define ERESP  14 /* answers that did, */
+#define WRETR  15 /* connections that were tried again there, */
+#define WREDIS 16 /* and elsewhere */
+
+void haproxy_stat_ask(struct buf *out, const struct mesh_service *s, const char *prefix)
+{
+    for (uint32_t trial = 0; trial <= s->spec.traffic_n; trial++) {
+        buf_printf(out, "%sshow stat " BYTES_FMT, prefix, BYTES_ARG(s->name));
+        if (trial)
+            buf_printf(out, ".%u", (unsigned)trial);
+        buf_str(out, " 4 -1\n"); /* servers only */
+    }
+}
+
+static struct bytes take_until(struct bytes *rest, char end)
+{
+    const uint8_t *at = rest->len ? memchr(rest->data, end, rest->len) : NULL;
+    size_t len = at ? (size_t)(at - rest->data) : rest->len;
+    struct bytes part = bytes_of(rest->data, len);
+
+    len += at != NULL;
+    *rest = bytes_of(rest->data + len, rest->len - len);
+    return part;
+}
+
+static uint64_t number_of(struct bytes text)
+{
+    uint64_t value;
+
+    return ascii_take_number(&text, UINT64_MAX, &value) ? value : 0;
+}
+
+static struct haproxy_stat read_row(const struct mesh_service *s, struct bytes line)
+{
+    struct haproxy_stat ret = {0};
+
+    for (int column = 0; line.len && column <= WREDIS; column++) {
+        struct bytes text = take_until(&line, ',');
+        struct ulid id;
+
+        if (column == SERVER)
+            ret.server = ulid_parse(&id, text) == 0 ? mesh_server(s, &id) : NULL;
+        if (column == QCUR || column == SCUR)
+            ret.open += (uint32_t)number_of(text);
+        if (column == ECON || column == ERESP || column == WRETR || column == WREDIS)
+            ret.failed += number_of(text);
+    }
+    return ret;
+}
+
+bool haproxy_stat_next(struct haproxy_stat *ret, const struct mesh_service *s, struct bytes *table)
+{
+    while (table->len) {
+        *ret = read_row(s, take_until(table, '\n'));
+        if (ret->server)
+            return true;
+    }
+    return false;
+}
+
+/* ---- retries ---- */
+
+struct mesh_service *retries_next(struct buf *out, const struct mesh *m, struct mesh_service *after)
+{
+    struct mesh_service *s =
+        after ? TREE_NEXT(mesh_services, /* tree= */ NULL, after)
+              : TREE_FIRST(mesh_services, (struct mesh_services *)(uintptr_t)&m->services);
+
+    while (s && !s->numbers.retried)
+        s = TREE_NEXT(mesh_services, /* tree= */ NULL, s);
+    if (!s)
+        return NULL;
+    s->numbers.retried = false;
+    haproxy_stat_ask(out, s, "");
+    return s;
+}
+
+void retries_take(struct mesh_service *s, struct bytes answer, uint32_t now_ms)
+{
+    struct haproxy_stat row;
+
+    while (haproxy_stat_next(&row, s, &answer)) {
+        struct mesh_server *server = row.server;
+
+        if (row.failed > server->failed && !server->back) /* else another worker counts from 0 */
+            steering_failed(s, &server->id, row.failed - server->failed, now_ms);
+        server->failed = row.failed;
+        server->back = false;
+    }
+}

@@ -1,0 +1,322 @@
+#include "core/mesh/haproxy_tls.h"
+
+#include "core/mesh/haproxy_access.h"
+#include "core/mesh/haproxy_hold.h"
+#include "core/mesh/haproxy_ingress.h"
+#include "core/mesh/haproxy_marks.h"
+#include "core/mesh/refusals.h"
+#include "lib/base/default_ports.h"
+#include "lib/base/mem.h"
+#include "lib/base/url.h"
+
+#include <string.h>
+
+#define OWN   "host.pem"   /* shown by who calls */
+#define PEERS "peers.crt"  /* the authorities of all members */
+#define SHOWN "shown.list" /* certificates of the instances here */
+#define PORTS "ports.map"  /* and where they are */
+
+/* Some systems prefer P-384, by which OpenSSL takes ten times as long. */
+#define CURVES "X25519:P-256"
+
+/* ---- to other hosts ---- */
+
+void haproxy_tls_server(struct buf *out, const struct mesh *m, const struct mesh_service *s,
+                        const struct mesh_server *server)
+{
+    struct buf name = {0};
+
+    if (!server->tls) {
+        hostport_print(out, server->addr, server->port);
+        if (s->relay.len)
+            mesh_relay_server(out, &m->relay, s->relay);
+        return;
+    }
+    mesh_identity_name(&name, &(struct mesh_identity){s->name, server->id, 0}, &server->node);
+    hostport_print(out, server->addr, PORT_MESH_TLS);
+    buf_printf(out,
+               " ssl crt " OWN " ca-file %s.crt verify required ssl-min-ver TLSv1.3 "
+               "sni var(sess.as),concat(.%s)",
+               mesh_label(&server->node).s, buf_cstr(&name));
+    buf_deinit(&name);
+}
+
+void haproxy_tls_loaded(const struct mesh *m, const struct mesh_server *server)
+{
+    struct mesh_node *n = server->tls ? mesh_tls_node(&m->tls, &server->node) : NULL;
+
+    if (n)
+        n->loaded = true;
+}
+
+void haproxy_tls_load(struct buf *out, const struct mesh *m, const struct mesh_server *server)
+{
+    struct mesh_node *n = server->tls ? mesh_tls_node(&m->tls, &server->node) : NULL;
+    struct ulid_text name = mesh_label(&server->node);
+
+    if (!n || n->loaded)
+        return;
+    buf_printf(out, "new ssl ca-file %s.crt\nset ssl ca-file %s.crt <<\n", name.s, name.s);
+    buf_append(out, n->certificate.data, n->certificate.len);
+    buf_printf(out, "\ncommit ssl ca-file %s.crt\n", name.s);
+    n->loaded = true;
+}
+
+/* ---- from other hosts ---- */
+
+void haproxy_tls_listener(struct buf *out, const struct mesh *m)
+{
+    struct mesh_node *n;
+
+    TREE_FOREACH (n, mesh_nodes, (struct mesh_nodes *)(uintptr_t)&m->tls.nodes)
+        n->loaded = false;
+    if (!m->tls.on)
+        return;
+    if (m->tls.taken) { /* it reads the certificates with the listener, for its own calls, too */
+        buf_str(out, "frontend " HAPROXY_SHUT "\n  mode tcp\n  bind unix@shut.sock");
+    } else {
+        buf_str(out, "frontend " HAPROXY_ENTRY "\n  mode tcp\n  bind ");
+        hostport_print(out, buf_bytes(&m->tls.bind), PORT_MESH_TLS);
+    }
+    buf_str(out,
+            " ssl crt-list " SHOWN " ca-file " PEERS
+            " verify required strict-sni ssl-min-ver TLSv1.3 curves " CURVES "\n"
+            "  option dontlog-normal\n"
+            "  log-format \"" REFUSAL_MARK " %ci %ts %[ssl_c_i_dn(CN)] %[ssl_fc_sni]\"\n"
+            "  error-log-format \"" REFUSAL_MARK " %ci -- - %[ssl_fc_sni] %[ssl_fc_err_str]\"\n"
+            "  tcp-request content set-var(sess.id) ssl_fc_sni,lower,field(2,.)\n");
+    haproxy_allowed(out, m);
+    buf_str(out, "  tcp-request content set-dst-port var(sess.id),map_str_int(" PORTS ",0)\n"
+                 "  default_backend .local\n" /* HAProxy 3.3 refuses the frontend's name */
+                 "backend .local\n  mode tcp\n  server here ");
+    hostport_print(out, buf_bytes(&m->tls.here), 0);
+    buf_byte(out, '\n');
+}
+
+/* Other hosts reach it through this host's HAProxy. */
+static bool is_reached_here(const struct mesh *m, const struct mesh_server *server)
+{
+    return m->tls.on && (server->wanted || server->in_transition) && !server->tunneled &&
+           !ulid_is_zero(&server->node) && ulid_equal(&server->node, &m->tls.authority.node);
+}
+
+static int64_t issue(struct buf *out, const struct mesh *m, const struct mesh_service *s,
+                     const struct mesh_server *server, int64_t now_s)
+{
+    struct mesh_identity who = {0};
+
+    if (s)
+        who = (struct mesh_identity){.service = s->name, .instance = server->id};
+    return mesh_identity_issue(out, &who, &m->tls.authority, now_s);
+}
+
+/* ---- files ---- */
+
+/* `end`: .pem with a key, .crt of an authority. */
+static void file_name(char ret[ULID_TEXT_LEN + 5], const struct ulid *id, const char end[5])
+{
+    memcpy(ret, mesh_label(id).s, ULID_TEXT_LEN);
+    memcpy(ret + ULID_TEXT_LEN, end, 5);
+}
+
+static void add_nodes(struct haproxy_files *f, struct mesh *m)
+{
+    struct buf all = {0}, one = {0};
+    struct mesh_node *n;
+    char name[ULID_TEXT_LEN + 5];
+
+    TREE_FOREACH (n, mesh_nodes, &m->tls.nodes) {
+        buf_append(&all, n->certificate.data, n->certificate.len);
+        buf_append(&one, n->certificate.data, n->certificate.len);
+        file_name(name, &n->id, ".crt");
+        haproxy_files_add(f, name, &one);
+    }
+    haproxy_files_add(f, PEERS, &all);
+    m->tls.more = m->tls.behind = false;
+    buf_deinit(&all);
+    buf_deinit(&one);
+}
+
+static void add_instances(struct haproxy_files *f, struct mesh *m, int64_t now_s)
+{
+    struct buf list = {0}, ports = {0}, one = {0};
+    struct mesh_service *s;
+    char name[ULID_TEXT_LEN + 5];
+
+    m->tls.departed_n = 0;
+    buf_str(&list, OWN "\n");
+    if (m->relay
+            .on) /* HAProxy looks for the certificate of a server elsewhere, unless it has it already */
+        buf_str(&list, MESH_RELAY_OWN "\n");
+    TREE_FOREACH (s, mesh_services, &m->services) {
+        for (uint32_t i = 0; i < s->servers_n; i++) {
+            struct mesh_server *server = &s->servers[i];
+
+            server->shown_until_s = 0;
+            if (!is_reached_here(m, server))
+                continue;
+            file_name(name, &server->id, ".pem");
+            server->shown_until_s = issue(&one, m, s, server, now_s);
+            haproxy_files_add(f, name, &one);
+            buf_printf(&list, "%s\n", name);
+            buf_printf(&ports, "%s %u\n", mesh_label(&server->id).s, server->port);
+        }
+    }
+    haproxy_files_add(f, SHOWN, &list);
+    haproxy_files_add(f, PORTS, &ports);
+    buf_deinit(&list);
+    buf_deinit(&ports);
+    buf_deinit(&one);
+}
+
+static uint32_t count(const struct mesh *m)
+{
+    struct mesh_service *s;
+    struct mesh_node *n;
+    uint32_t ret = 6 + HAPROXY_INGRESS_FILES + haproxy_https_files_most(&m->https) +
+                   mesh_relay_files_most(&m->relay);
+
+    TREE_FOREACH (s, mesh_services, (struct mesh_services *)(uintptr_t)&m->services)
+        ret += s->servers_n;
+    TREE_FOREACH (n, mesh_nodes, (struct mesh_nodes *)(uintptr_t)&m->tls.nodes)
+        ret++;
+    return ret;
+}
+
+uint32_t haproxy_tls_files(const struct haproxy_file **ret, struct mesh *m, int64_t now_s,
+                           struct arena *mem)
+{
+    struct haproxy_files f = {.mem = mem};
+    struct buf own = {0};
+
+    f.list = arena_array(mem, count(m), sizeof(*f.list));
+    *ret = f.list;
+    haproxy_marks_file(&own, m);
+    haproxy_files_add(&f, HAPROXY_MARKS, &own);
+    haproxy_hold_file(&own);
+    haproxy_files_add(&f, HAPROXY_HOLD, &own);
+    haproxy_ingress_files(&f, &m->ingress);
+    haproxy_https_files(&f, &m->https);
+    if (m->tls.on) {
+        add_nodes(&f, m);
+        m->tls.host_until_s = issue(&own, m, /* s= */ NULL, /* server= */ NULL, now_s);
+        haproxy_files_add(&f, OWN, &own);
+        add_instances(&f, m, now_s);
+    }
+    buf_deinit(&own);
+    return f.n + mesh_relay_files(f.list + f.n, &m->relay, now_s, mem);
+}
+
+/* ---- commands ---- */
+
+/* What is on several lines ends with an empty one. */
+static void put_certificate(struct buf *out, const char *name, struct buf *text)
+{
+    buf_printf(out, "set ssl cert %s <<\n", name);
+    buf_append(out, text->data, text->len);
+    buf_printf(out, "\ncommit ssl cert %s\n", name);
+    keys_wipe(text->data, text->len);
+    buf_reset(text);
+}
+
+/* Who is believed when others come in. */
+static void put_nodes(struct buf *out, struct mesh *m)
+{
+    struct mesh_node *n;
+
+    m->tls.more = false;
+    buf_str(out, "set ssl ca-file " PEERS " <<\n");
+    TREE_FOREACH (n, mesh_nodes, &m->tls.nodes)
+        buf_append(out, n->certificate.data, n->certificate.len);
+    buf_str(out, "\ncommit ssl ca-file " PEERS "\n");
+}
+
+/* Deletes the ports of departed instances that are due, and that of `returning`. Returns when the next is due. */
+static int64_t forget_ports(struct buf *out, struct mesh_tls *t, const struct ulid *returning,
+                            int64_t now_s)
+{
+    uint32_t kept = 0;
+
+    for (uint32_t i = 0; i < t->departed_n; i++) {
+        const struct mesh_departed *one = &t->departed[i];
+
+        if (now_s >= one->until_s || (returning && ulid_equal(returning, &one->instance)))
+            buf_printf(out, "del map " PORTS " %s\n", mesh_label(&one->instance).s);
+        else
+            t->departed[kept++] = *one;
+    }
+    t->departed_n = kept;
+    return kept ? t->departed[0].until_s : INT64_MAX;
+}
+
+static void come(struct buf *out, struct mesh *m, const struct mesh_service *s,
+                 struct mesh_server *server, int64_t now_s)
+{
+    bool first = server->shown_until_s == 0;
+    struct ulid_text label = mesh_label(&server->id);
+    struct buf text = {0};
+    char name[ULID_TEXT_LEN + 5];
+
+    file_name(name, &server->id, ".pem");
+    if (first) { /* a handshake that finds no port fails its request, which cannot be retried then */
+        (void)forget_ports(out, &m->tls, &server->id, now_s);
+        buf_printf(out, "add map " PORTS " %s %u\nnew ssl cert %s\n", label.s, server->port, name);
+    }
+    server->shown_until_s = issue(&text, m, s, server, now_s);
+    put_certificate(out, name, &text);
+    if (first)
+        buf_printf(out, "add ssl crt-list " SHOWN " %s\n", name);
+    buf_deinit(&text);
+}
+
+/* Its port stays for the handshakes that have already been given its certificate. */
+static void go(struct buf *out, struct mesh_tls *t, struct mesh_server *server, int64_t now_s)
+{
+    char name[ULID_TEXT_LEN + 5];
+
+    file_name(name, &server->id, ".pem");
+    buf_printf(out, "del ssl crt-list " SHOWN " %s\ndel ssl cert %s\n", name, name);
+    t->departed = mem_grow(t->departed, t->departed_n + 1, sizeof(*t->departed));
+    t->departed[t->departed_n++] = (struct mesh_departed){server->id, now_s + HAPROXY_TLS_LINGER_S};
+    server->shown_until_s = 0;
+}
+
+/* HAProxy has read who may call it: before that nobody is let in to a new one. */
+static bool is_guarded(const struct mesh_service *s)
+{
+    return s->answers || !s->spec.allow_n;
+}
+
+int64_t haproxy_tls_steps(struct buf *out, struct mesh *m, int64_t now_s)
+{
+    int64_t next_s = INT64_MAX;
+    struct mesh_service *s;
+    struct buf own = {0};
+
+    if (!m->tls.on)
+        return next_s;
+    if (now_s >= m->tls.host_until_s) {
+        m->tls.host_until_s = issue(&own, m, /* s= */ NULL, /* server= */ NULL, now_s);
+        put_certificate(out, OWN, &own);
+        buf_deinit(&own);
+    }
+    if (m->tls.more)
+        put_nodes(out, m);
+    next_s = m->tls.host_until_s;
+    TREE_FOREACH (s, mesh_services, &m->services) {
+        for (uint32_t i = 0; i < s->servers_n; i++) {
+            struct mesh_server *server = &s->servers[i];
+            bool here = is_reached_here(m, server) && (server->shown_until_s || is_guarded(s));
+
+            if (here && now_s >= server->shown_until_s)
+                come(out, m, s, server, now_s);
+            else if (!here && server->shown_until_s)
+                go(out, &m->tls, server, now_s);
+            if (here && server->shown_until_s < next_s)
+                next_s = server->shown_until_s;
+        }
+    }
+    int64_t forget_s = forget_ports(out, &m->tls, /* returning= */ NULL, now_s);
+
+    return forget_s < next_s ? forget_s : next_s;
+}

@@ -1,0 +1,277 @@
+#include "core/mesh/mesh_relay.h"
+
+#include "core/mesh/haproxy_tls.h"
+#include "core/mesh/mesh.h"
+#include "core/mesh/refusals.h"
+#include "lib/base/url.h"
+
+#include <string.h>
+
+#define CALLERS "relays.crt" /* the authorities of all clusters that may come in */
+#define GATE    "gate"
+/* An abstract one: HAProxy's worker may not enter the folder of the others. */
+#define SOCKET "abns@kith-relay-%s-" BYTES_FMT
+#define CURVES "X25519:P-256" /* as haproxy_tls.c */
+
+/* Renewed each half of it, by reading HAProxy's file again. */
+#define LIFE_S (28 * 24 * 3600u)
+
+/* A gateway that does not answer gets nothing. */
+#define CHECKED "check inter 2s downinter 1s fall 1 rise 1"
+
+/* What is not read need not be copied either. */
+#define SPLICED "  option splice-request\n  option splice-response\n"
+
+#define WORD_CONTEXT "kith mesh relay word"
+
+void mesh_relay_deinit(struct mesh_relay *r)
+{
+    arena_deinit(&r->mem);
+    buf_deinit(&r->text);
+    keys_wipe(&r->authority, sizeof(r->authority));
+    *r = (struct mesh_relay){0};
+}
+
+bool mesh_relay_take(struct mesh_relay *r, const struct effect_mesh_relay *says)
+{
+    struct buf text = {0};
+    struct wire_error err;
+
+    effect_mesh_relay_encode(&text, says);
+    if (bytes_equal(buf_bytes(&text), buf_bytes(&r->text))) {
+        buf_deinit(&text);
+        return false;
+    }
+    mesh_relay_deinit(r);
+    r->text = text;
+    r->on = effect_mesh_relay_decode(&r->says, buf_bytes(&r->text), &r->mem, &err) == 0 &&
+            r->says.ways_n;
+    mesh_authority_open(&r->authority, &r->says.cluster, &r->says.secret);
+    return true;
+}
+
+bool mesh_relay_is_due(const struct mesh_relay *r, int64_t now_s)
+{
+    return r->on && now_s >= r->until_s;
+}
+
+/* ---- names ---- */
+
+struct bytes mesh_relay_service(struct bytes name, struct arena *mem)
+{
+    const uint8_t *at = name.len ? memchr(name.data, '@', name.len) : NULL;
+
+    if (!at)
+        return name;
+    char *copy = arena_str(mem, name);
+
+    copy[at - name.data] = ':';
+    return bytes_of(copy, name.len);
+}
+
+/* .TO.gate.TO.mesh.kith */
+static void print_name(struct buf *out, const struct ulid *to)
+{
+    buf_byte(out, '.');
+    mesh_identity_name(out, &(struct mesh_identity){bytes_str(GATE), *to, 0}, to);
+}
+
+/* The authority of that cluster. */
+static const char *way_file(const struct relay_way *w, struct arena *mem)
+{
+    return arena_printf(mem, "relay-%s.crt", mesh_label(&w->cluster).s);
+}
+
+/* By which a gateway knows that somebody of its own cluster wants to be handed on to that one. Who is on the way can
+ * read it, and gets no further with it than to the other gateway's door. */
+static struct ulid_text way_word(const struct mesh_relay *r, const struct relay_way *w)
+{
+    const struct key32 *seed = &r->authority.seed;
+    struct key32 word;
+    struct ulid half;
+
+    keys_mac(&word, bytes_of(seed->b, sizeof(seed->b)), WORD_CONTEXT,
+             bytes_of(w->cluster.b, sizeof(w->cluster.b)));
+    memcpy(half.b, word.b, sizeof(half.b));
+    return mesh_label(&half);
+}
+
+static bool ends_with(struct bytes text, struct bytes end)
+{
+    return text.len >= end.len &&
+           bytes_equal(bytes_of(text.data + text.len - end.len, end.len), end);
+}
+
+/* ---- the file ---- */
+
+void mesh_relay_server(struct buf *out, const struct mesh_relay *r, struct bytes name)
+{
+    struct arena mem = {0};
+    struct buf end = {0};
+    const struct relay_way *way = NULL;
+
+    for (uint32_t i = 0; i < r->says.ways_n && !way; i++) {
+        buf_reset(&end);
+        print_name(&end, &r->says.ways[i].cluster);
+        way = ends_with(name, buf_bytes(&end)) ? &r->says.ways[i] : NULL;
+    }
+    /* Where the bridge has just ended nobody has that name. */
+    buf_printf(out,
+               " ssl crt " MESH_RELAY_OWN
+               " ca-file %s verify required ssl-min-ver TLSv1.3 sni str(" BYTES_FMT ")",
+               way ? way_file(way, &mem) : CALLERS, BYTES_ARG(name));
+    if (way)
+        buf_printf(out, " alpn %s", way_word(r, way).s);
+    buf_deinit(&end);
+    arena_deinit(&mem);
+}
+
+/* NULL: it is not there, or who calls has to be known by its service. */
+static const struct mesh_service *callable(const struct mesh *m, struct bytes name)
+{
+    const struct mesh_service *s = mesh_find(m, name);
+
+    return s && !s->spec.allow_n ? s : NULL;
+}
+
+/* Names an ACL for what of that kind the other cluster may call. A line for each service: HAProxy's have bounds. */
+static bool write_called(struct buf *out, const struct mesh *m, const struct relay_way *w,
+                         enum mesh_kind kind, const char *acl, const char *sample)
+{
+    bool any = false;
+
+    for (uint32_t i = 0; i < w->services_n; i++) {
+        const struct mesh_service *s = callable(m, w->services[i]);
+
+        if (!s || s->spec.kind != kind)
+            continue;
+        buf_printf(out, "  acl %s %s -m str " BYTES_FMT "\n", acl, sample, BYTES_ARG(s->name));
+        any = true;
+    }
+    return any;
+}
+
+/* Where all comes in, still encrypted, and goes by the name and word that it begins with. True: some of it is HTTP. */
+static bool write_door(struct buf *out, const struct mesh *m)
+{
+    const struct mesh_relay *r = &m->relay;
+    bool http = false;
+
+    buf_str(out, "frontend " MESH_RELAY_ENTRY "\n  mode tcp\n  bind ");
+    hostport_print(out, r->says.bind, r->says.port);
+    buf_str(out, "\n  no log\n" SPLICED "  tcp-request inspect-delay 10s\n"
+                 "  tcp-request content accept if { req.ssl_hello_type 1 }\n"
+                 "  tcp-request content reject\n");
+    for (uint32_t i = 0; i < r->says.ways_n; i++) {
+        const struct relay_way *w = &r->says.ways[i];
+
+        if (w->gateways_n) {
+            buf_printf(
+                out, "  use_backend .relay-%s if { req.ssl_alpn -m str %s } { req.ssl_sni -m end ",
+                mesh_label(&w->cluster).s, way_word(r, w).s);
+            print_name(out, &w->cluster);
+            buf_str(out, " }\n");
+        }
+        http =
+            write_called(out, m, w, MESH_KIND_HTTP, "http", "req.ssl_sni,lower,field(1,.)") || http;
+    }
+    if (http)
+        buf_str(out, "  use_backend .relay.http if http\n");
+    buf_str(out, "  default_backend .relay.tcp\n");
+    return http;
+}
+
+/* What began as TCP, HAProxy closes after each answer: so HTTP has a listener of its own. Every process of this host
+ * may connect there; only who has a certificate gets further. */
+static void write_inside(struct buf *out, const struct mesh *m, enum mesh_kind kind)
+{
+    const struct effect_mesh_relay *says = &m->relay.says;
+    const char *mode = kind == MESH_KIND_HTTP ? "http" : "tcp";
+
+    buf_printf(
+        out,
+        "backend .relay.%s\n  mode tcp\n" SPLICED "  server here " SOCKET " send-proxy-v2\n"
+        "frontend .relay.%s:\n  mode %s\n  bind " SOCKET " accept-proxy ssl crt " MESH_RELAY_OWN
+        " ca-file " CALLERS " verify required strict-sni ssl-min-ver TLSv1.3 curves " CURVES "\n"
+        "  option dontlognull\n"
+        "  option dontlog-normal\n"
+        "  log-format \"" REFUSAL_MARK " %%ci %%ts %%[ssl_c_i_dn(CN)] %%[ssl_fc_sni]\"\n"
+        "  error-log-format \"" REFUSAL_MARK " %%ci -- - %%[ssl_fc_sni] %%[ssl_fc_err_str]\"\n"
+        "  tcp-request content set-var(sess.as) str(_)\n"
+        "  tcp-request content set-var(sess.to) ssl_fc_sni,lower,field(1,.)\n",
+        mode, mode, BYTES_ARG(says->bind), mode, mode, mode, BYTES_ARG(says->bind));
+    for (uint32_t i = 0; i < says->ways_n; i++) {
+        struct ulid_text by = mesh_label(&says->ways[i].cluster);
+
+        if (write_called(out, m, &says->ways[i], kind, by.s, "var(sess.to)"))
+            buf_printf(out, "  tcp-request content accept if { ssl_c_i_dn(CN) -m str %s } %s\n",
+                       by.s, by.s);
+    }
+    buf_str(out, "  tcp-request content reject\n  use_backend %[var(sess.to)]\n");
+}
+
+/* They get what comes as it is. Another one is tried while the caller still waits, see CONNECT in haproxy_config.c. */
+static void write_gateways(struct buf *out, const struct relay_way *w)
+{
+    if (!w->gateways_n)
+        return;
+    buf_printf(
+        out, "backend .relay-%s\n  mode tcp\n  balance roundrobin\n  timeout connect 2s\n" SPLICED,
+        mesh_label(&w->cluster).s);
+    for (uint32_t i = 0; i < w->gateways_n; i++)
+        buf_printf(out, "  server %u " BYTES_FMT " " CHECKED " init-addr last,libc,none\n", i + 1,
+                   BYTES_ARG(w->gateways[i]));
+}
+
+void mesh_relay_config(struct buf *out, const struct mesh *m)
+{
+    const struct mesh_relay *r = &m->relay;
+
+    if (!r->on || !r->says.bind.len)
+        return;
+    if (write_door(out, m))
+        write_inside(out, m, MESH_KIND_HTTP);
+    write_inside(out, m, MESH_KIND_TCP);
+    for (uint32_t i = 0; i < r->says.ways_n; i++)
+        write_gateways(out, &r->says.ways[i]);
+}
+
+/* ---- what it names ---- */
+
+static void add_authority(struct haproxy_files *f, const char *name, struct buf *all,
+                          const struct mesh_authority_row *row, const struct ulid *cluster)
+{
+    struct buf one = {0};
+
+    mesh_authority_certificate(&one, row, cluster);
+    buf_append(all, one.data, one.len);
+    haproxy_files_add(f, name, &one);
+    buf_deinit(&one);
+}
+
+uint32_t mesh_relay_files_most(const struct mesh_relay *r)
+{
+    return 2 + r->says.ways_n;
+}
+
+uint32_t mesh_relay_files(struct haproxy_file *list, struct mesh_relay *r, int64_t now_s,
+                          struct arena *mem)
+{
+    struct mesh_identity who = {bytes_str(GATE), r->says.cluster, LIFE_S};
+    struct haproxy_files f = {.list = list, .mem = mem};
+    struct buf text = {0}, all = {0};
+
+    if (!r->on)
+        return 0;
+    r->until_s = mesh_identity_issue(&text, &who, &r->authority, now_s);
+    haproxy_files_add(&f, MESH_RELAY_OWN, &text);
+    for (uint32_t i = 0; i < r->says.ways_n; i++) {
+        const struct relay_way *w = &r->says.ways[i];
+
+        add_authority(&f, way_file(w, mem), &all, &w->authority, &w->cluster);
+    }
+    haproxy_files_add(&f, CALLERS, &all);
+    buf_deinit(&text);
+    buf_deinit(&all);
+    return f.n;
+}

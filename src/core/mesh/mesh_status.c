@@ -1,0 +1,142 @@
+#include "core/mesh/mesh_status.h"
+
+#include "core/balance/endpoint_stats.h"
+#include "core/mesh/canaries.h"
+#include "core/mesh/canary_analysis.h"
+#include "core/mesh/haproxy_tls.h"
+#include "core/mesh/mesh_traffic.h"
+#include "core/wire/text.h"
+#include "lib/base/default_ports.h"
+
+void mesh_status_window(struct mesh *m)
+{
+    struct mesh_service *s;
+
+    TREE_FOREACH (s, mesh_services, &m->services) {
+        struct mesh_numbers *n = &s->numbers;
+
+        mesh_traffic_window(n);
+        n->p50_us = (uint32_t)histogram_quantile(&n->took, 500);
+        n->p95_us = (uint32_t)histogram_quantile(&n->took, 950);
+        n->p99_us = (uint32_t)histogram_quantile(&n->took, 990);
+        n->took = (struct histogram){0};
+        canaries_fade(s);
+        rollouts_fade(&n->rollout);
+    }
+}
+
+static void fill_endpoint(struct mesh_endpoint *ret, const struct mesh_server *server,
+                          uint32_t now_ms)
+{
+    bool out = standing_is_out(server->standing, now_ms);
+
+    *ret = (struct mesh_endpoint){
+        .instance = server->id,
+        .addr = server->addr,
+        .port = server->port,
+        .weight = server->weight,
+        .latency_us = server->pace ? pace_now_us(server->pace, now_ms) + 1 : 0,
+        .out_ms = out ? (uint32_t)server->standing - now_ms : 0,
+        .outs = (uint32_t)(server->standing >> STANDING_TIMES_AT & STANDING_PART),
+        .limit = server->limit,
+    };
+}
+
+static void fill(struct mesh_info *ret, const struct mesh_service *s, uint32_t now_ms,
+                 struct arena *mem)
+{
+    const struct mesh_numbers *n = &s->numbers;
+    struct mesh_endpoint *list = arena_array(mem, s->servers_n, sizeof(*list));
+
+    *ret = (struct mesh_info){
+        .service = s->name,
+        .address = s->address,
+        .endpoints = list,
+        .requests = n->requests,
+        .errors = n->errors,
+        .p50_us = n->p50_us,
+        .p95_us = n->p95_us,
+        .p99_us = n->p99_us,
+        .panic = n->panic,
+        .answers = s->answers,
+        .withdrawn = bytes_str(n->why),
+        .withdrawn_trials = n->withdrawn,
+        .does_well = canaries_is_healthy(s),
+    };
+    if (s->at_once) {
+        struct concurrency_load load = concurrency_load(s->concurrency, s->at_once, now_ms);
+
+        ret->load = load.load;
+        ret->load_ceiling = load.ceiling;
+    }
+    if (n->rollout.fails) {
+        ret->bad_version = n->rollout.version;
+        ret->bad_requests = n->rollout.now.requests;
+        ret->bad_errors = n->rollout.now.errors;
+    }
+    for (uint32_t i = 0; i < s->servers_n && ret->endpoints_n < MESH_INFO_ENDPOINTS_MAX_ITEMS;
+         i++) {
+        if (s->servers[i].wanted)
+            fill_endpoint(&list[ret->endpoints_n++], &s->servers[i], now_ms);
+    }
+    ret->falls_back = !ret->endpoints_n && (s->spec.fallback.len || s->spec.answer.status);
+}
+
+static struct mesh_info about_excluded(const struct mesh_service *s, struct arena *mem)
+{
+    const char *text = arena_printf(
+        mem, "it is excluded from the mesh, because HAProxy refuses its configuration: " BYTES_FMT,
+        BYTES_ARG(s->refusal));
+
+    return (struct mesh_info){.service = s->name,
+                              .address = s->address,
+                              .problem =
+                                  wire_text_make(mem, bytes_str(text), MESH_INFO_PROBLEM_MAX)};
+}
+
+static void list_traffic(struct mesh_status *status, const struct mesh *m, struct arena *mem)
+{
+    struct mesh_traffic *list = arena_array(mem, 2 * (size_t)status->services_n, sizeof(*list));
+    struct mesh_service *s;
+
+    status->traffic = list;
+    TREE_FOREACH (s, mesh_services, (struct mesh_services *)(uintptr_t)&m->services) {
+        if (status->traffic_n + 2 <= 2 * status->services_n)
+            status->traffic_n += mesh_traffic_list(list + status->traffic_n, s);
+    }
+}
+
+void mesh_status_write(struct buf *out, const struct mesh *m, const struct mesh_trouble *trouble,
+                       uint32_t now_ms)
+{
+    struct arena mem = {0};
+    struct mesh_info *list = arena_array(&mem, MESH_STATUS_SERVICES_MAX_ITEMS, sizeof(*list));
+    struct mesh_status status = {
+        .services = list,
+        .goes_on = trouble->problem && trouble->goes_on,
+        .certificates = wire_text_make(&mem, trouble->certificates, MESH_STATUS_CERTIFICATES_MAX),
+        .https = trouble->certificates.len && trouble->https,
+        .ingress = wire_text_make(&mem, trouble->ingress, MESH_STATUS_INGRESS_MAX),
+        .starting = trouble->starting,
+    };
+    struct mesh_service *s;
+
+    if (trouble->problem)
+        status.problem = wire_text_make(&mem, bytes_str(trouble->problem), MESH_STATUS_PROBLEM_MAX);
+    if (m->tls.taken)
+        status.entry = bytes_str(arena_printf(&mem,
+                                              "another program uses port %u of " BYTES_FMT
+                                              ", which is needed for incoming mesh traffic",
+                                              PORT_MESH_TLS, BYTES_ARG(buf_bytes(&m->tls.bind))));
+    TREE_FOREACH (s, mesh_services, (struct mesh_services *)(uintptr_t)&m->excluded) {
+        if (status.services_n < MESH_STATUS_SERVICES_MAX_ITEMS)
+            list[status.services_n++] = about_excluded(s, &mem);
+    }
+    TREE_FOREACH (s, mesh_services, (struct mesh_services *)(uintptr_t)&m->services) {
+        if (status.services_n < MESH_STATUS_SERVICES_MAX_ITEMS)
+            fill(&list[status.services_n++], s, now_ms, &mem);
+    }
+    list_traffic(&status, m, &mem);
+    mesh_status_encode(out, &status);
+    arena_deinit(&mem);
+}

@@ -1,0 +1,56 @@
+#include "core/mesh/mesh_traffic.h"
+
+static const uint32_t bounds_us[LATENCY_BUCKETS - 1] = {LATENCY_BOUNDS_US};
+
+void mesh_traffic_note(struct mesh_numbers *n, const struct request *r, uint32_t lines)
+{
+    struct mesh_counters *c = r->origin == REQUEST_OUTSIDE ? &n->outside : &n->inside;
+    uint32_t class = r->status / 100, bucket = 0;
+
+    if (r->origin == REQUEST_NO_ORIGIN)
+        return;
+    n->missing += lines;
+    n->missing -= n->missing > 0;
+    c->responses[class < MESH_TRAFFIC_RESPONSES_MAX_ITEMS ? class : 0]++;
+    c->errors += r->end == REQUEST_FAILED || r->end == REQUEST_REFUSED;
+    c->retries += r->retries;
+    if (!r->timed)
+        return;
+    while (bucket < LATENCY_BUCKETS - 1 && r->took_us > bounds_us[bucket])
+        bucket++;
+    c->buckets[bucket]++;
+    c->sum_us += r->took_us;
+}
+
+void mesh_traffic_window(struct mesh_numbers *n)
+{
+    n->unlogged += n->missing;
+    n->missing = 0;
+}
+
+static uint32_t list_origin(struct mesh_traffic *ret, const struct mesh_service *s, bool ingress)
+{
+    const struct mesh_counters *c = ingress ? &s->numbers.outside : &s->numbers.inside;
+    uint64_t unlogged = ingress ? 0 : s->numbers.unlogged, any = unlogged;
+
+    for (uint32_t i = 0; i < MESH_TRAFFIC_RESPONSES_MAX_ITEMS; i++)
+        any |= c->responses[i];
+    *ret = (struct mesh_traffic){.service = s->name,
+                                 .ingress = ingress,
+                                 .responses = c->responses,
+                                 .responses_n = MESH_TRAFFIC_RESPONSES_MAX_ITEMS,
+                                 .errors = c->errors,
+                                 .retries = c->retries,
+                                 .buckets = c->buckets,
+                                 .buckets_n = LATENCY_BUCKETS,
+                                 .sum_us = c->sum_us,
+                                 .unlogged = unlogged};
+    return any != 0;
+}
+
+uint32_t mesh_traffic_list(struct mesh_traffic ret[2], const struct mesh_service *s)
+{
+    uint32_t n = list_origin(ret, s, /* ingress= */ false);
+
+    return n + list_origin(ret + n, s, /* ingress= */ true);
+}

@@ -1,0 +1,13 @@
+#ifndef KITH_MESH_MESH_TRAFFIC_H
+#define KITH_MESH_MESH_TRAFFIC_H
+/* Counts a service's requests for /metrics: those through the ingress apart from those of other services. */
+#include "core/mesh/requests.h"
+
+/* `lines`: for how many log lines this one stands; 0: it was taken for lost before. */
+void mesh_traffic_note(struct mesh_numbers *n, const struct request *r, uint32_t lines);
+/* Lines that are still missing count as lost. */
+void mesh_traffic_window(struct mesh_numbers *n);
+/* Fills in one item for each origin that has had requests, and returns their number. They borrow from `s`. */
+uint32_t mesh_traffic_list(struct mesh_traffic ret[2], const struct mesh_service *s);
+
+#endif

@@ -1,0 +1,14 @@
+# Layer 4: what HAProxy is to do, as data. Sees src/lib/base, src/core/wire, src/core/balance and src/core/pki.
+kith_mesh = static_library(
+    'kith_mesh',
+    files('canary_analysis.c', 'concurrency.c', 'exclusion.c', 'haproxy_access.c', 'haproxy_config.c', 'haproxy_files.c', 'haproxy_forwarded.c', 'haproxy_hold.c', 'haproxy_https.c', 'haproxy_ingress.c', 'haproxy_marks.c', 'haproxy_stale.c', 'haproxy_stat.c', 'haproxy_steps.c', 'haproxy_tls.c', 'haproxy_trace.c', 'mesh.c', 'mesh_status.c', 'mesh_tls.c', 'refusals.c', 'reloads.c', 'mesh_relay.c', 'requests.c', 'steering.c', 'mesh_traffic.c', 'canaries.c'),
+    include_directories: kith_inc,
+    implicit_include_directories: false,
+    c_args: pure_args,
+    dependencies: [kith_wire_dep, kith_balance_dep, kith_pki_dep, kith_auth_dep, kith_audit_dep],
+)
+kith_mesh_dep = declare_dependency(
+    link_with: kith_mesh,
+    include_directories: kith_inc,
+    dependencies: [kith_wire_dep, kith_balance_dep, kith_pki_dep, kith_auth_dep, kith_audit_dep],
+)

@@ -1,0 +1,69 @@
+#include "core/mesh/refusals.h"
+
+#include <string.h>
+
+static struct bytes next_part(struct bytes *rest, uint8_t end)
+{
+    const uint8_t *at = rest->len ? memchr(rest->data, end, rest->len) : NULL;
+    size_t len = at ? (size_t)(at - rest->data) : rest->len;
+    struct bytes part = bytes_of(rest->data, len);
+
+    len += at != NULL;
+    *rest = bytes_of(rest->data + len, rest->len - len);
+    return part;
+}
+
+/* Names are those that a stranger sent. */
+static void print_safely(struct buf *out, struct bytes text)
+{
+    for (size_t i = 0; i < text.len; i++)
+        buf_byte(out, text.data[i] > ' ' && text.data[i] < 0x7f ? text.data[i] : '?');
+}
+
+/* OpenSSL's "error:0A0000C7:SSL routines::peer did not return a certificate". */
+static void print_error(struct buf *out, struct bytes text)
+{
+    while (text.len && memchr(text.data, ':', text.len))
+        (void)next_part(&text, ':');
+    if (bytes_equal_str(text, "callback failed")) {
+        buf_str(out, "no instance on this host has the requested name");
+        return;
+    }
+    for (bool first = true; text.len; first = false) {
+        if (!first)
+            buf_byte(out, ' ');
+        print_safely(out, next_part(&text, ' '));
+    }
+}
+
+bool refusal_print(struct buf *out, struct bytes line)
+{
+    struct bytes mark = next_part(&line, ' '), from = next_part(&line, ' ');
+    struct bytes state = next_part(&line, ' '), node = next_part(&line, ' ');
+    struct bytes name = next_part(&line, ' ');
+    bool by_rule = bytes_equal_str(state, "PR"); /* HAProxy's "session state at disconnection" */
+
+    /* Without an error it went by itself, while it shook hands. */
+    if (!bytes_equal_str(mark, REFUSAL_MARK) || !from.len ||
+        (!by_rule && (!line.len || bytes_equal_str(line, "-"))))
+        return false;
+    print_safely(out, from);
+    if (!by_rule) {
+        buf_str(out, " is refused: ");
+        print_error(out, line);
+        return true;
+    }
+    struct bytes caller = next_part(&name, '.');
+
+    (void)next_part(&name, '.'); /* the instance */
+    buf_str(out, " (node ");
+    print_safely(out, node);
+    buf_str(out, ") is refused: ");
+    if (bytes_equal_str(caller, "_"))
+        buf_str(out, "an unknown caller");
+    else
+        print_safely(out, caller);
+    buf_str(out, " may not call ");
+    print_safely(out, next_part(&name, '.'));
+    return true;
+}

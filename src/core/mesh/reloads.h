@@ -1,0 +1,22 @@
+#ifndef KITH_MESH_RELOADS_H
+#define KITH_MESH_RELOADS_H
+/*
+ * Rate-limits HAProxy reloads for changes that can wait, namely hosts that joined. Each reload starts another worker,
+ * and the previous one stays until its last connection closes, so consecutive changes are batched. The first
+ * RELOADS_AT_ONCE reloads are not delayed. After that there is one per RELOADS_EVERY.
+ */
+#include "lib/base/time.h"
+
+#include <stdbool.h>
+
+#define RELOADS_AT_ONCE 5
+#define RELOADS_EVERY   (5 * KITH_SEC)
+
+struct reloads { /* a zeroed one is valid: there was none */
+    kith_time paid_us;
+};
+
+bool reloads_may(const struct reloads *r, kith_time now_us);
+void reloads_note(struct reloads *r, kith_time now_us);
+
+#endif

@@ -1,0 +1,11 @@
+#ifndef KITH_NETWORK_PUBLISHED_TEXT_H
+#define KITH_NETWORK_PUBLISHED_TEXT_H
+/* A published port as Docker writes it: [[ADDRESS:][PORT[-LAST]]:]INSIDE[-LAST][/tcp|/udp]. */
+#include "core/wire/gen/network.h"
+#include "lib/base/buf.h"
+
+/* Fills all of *ret but `local`; its address borrows from the text. NULL, or what is wrong. */
+const char *published_text_read(struct published_port *ret, struct bytes text);
+void published_text_write(struct buf *out, const struct published_port *port);
+
+#endif

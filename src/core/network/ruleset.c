@@ -1,0 +1,417 @@
+#include "core/network/ruleset.h"
+
+#include "core/network/network_range.h"
+#include "lib/base/default_ports.h"
+#include "lib/base/mem.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define TABLE "ip " RULESET_TABLE
+
+enum set {
+    /* Not sets: chains that pick one of key[0] backends. They come first, because elements refer to them. */
+    CHAIN_SERVICE,
+    CHAIN_PORT,
+    CHAIN_BOUND,
+    SET_MEMBERS,
+    SET_INTERNAL,
+    SET_SELF,
+    SET_CONFINED,
+    SET_GUARDED,
+    MAP_REDIRECTS,
+    MAP_SERVICES,
+    MAP_SERVICE_BACKENDS,
+    MAP_PORTS,
+    MAP_PORT_BACKENDS,
+    MAP_PORT_INSIDE,
+    MAP_BOUND,
+    MAP_BOUND_BACKENDS,
+    MAP_BOUND_INSIDE,
+    SETS
+};
+
+/* In `key` and `value`, 'a' is an address and 'n' a number. A set with `chain` maps to that chain. The container's port
+ * has a map of its own, because nft 1.0.6 cannot reuse a `typeof` map whose value is a port of any protocol. */
+static const struct {
+    const char *name, *type, *key, *value, *chain;
+} sets[SETS] = {
+    [CHAIN_SERVICE] = {.name = "service", .type = "ip daddr"},
+    [CHAIN_PORT] = {.name = "port", .type = "meta l4proto . th dport"},
+    [CHAIN_BOUND] = {.name = "bound", .type = "ip daddr . meta l4proto . th dport"},
+    [SET_MEMBERS] = {.name = "members", .type = "typeof iifgroup . ip daddr", .key = "na"},
+    [SET_INTERNAL] = {.name = "internal", .type = "typeof iifgroup", .key = "n"},
+    [SET_SELF] = {.name = "self", .type = "type ipv4_addr . ipv4_addr", .key = "aa"},
+    [SET_CONFINED] = {.name = "confined", .type = "type mark . ipv4_addr", .key = "na"},
+    [SET_GUARDED] = {.name = "guarded", .type = "type ipv4_addr", .key = "a"},
+    [MAP_REDIRECTS] = {.name = "redirects",
+                       .type =
+                           "type ipv4_addr . ipv4_addr . inet_service : ipv4_addr . inet_service",
+                       .key = "aan",
+                       .value = "an"},
+    [MAP_SERVICES] = {.name = "services",
+                      .type = "type ipv4_addr : verdict",
+                      .key = "a",
+                      .value = "n",
+                      .chain = "service"},
+    [MAP_SERVICE_BACKENDS] = {.name = "service_backends",
+                              .type = "typeof ip daddr . numgen random mod 1 : ip daddr",
+                              .key = "an",
+                              .value = "a"},
+    [MAP_PORTS] = {.name = "ports",
+                   .type = "type inet_proto . inet_service : verdict",
+                   .key = "nn",
+                   .value = "n",
+                   .chain = "port"},
+    [MAP_PORT_BACKENDS] = {.name = "port_backends",
+                           .type =
+                               "typeof meta l4proto . th dport . numgen random mod 1 : ip daddr",
+                           .key = "nnn",
+                           .value = "a"},
+    [MAP_PORT_INSIDE] = {.name = "port_inside",
+                         .type = "type inet_proto . inet_service : inet_service",
+                         .key = "nn",
+                         .value = "n"},
+    [MAP_BOUND] = {.name = "bound_ports",
+                   .type = "type ipv4_addr . inet_proto . inet_service : verdict",
+                   .key = "ann",
+                   .value = "n",
+                   .chain = "bound"},
+    [MAP_BOUND_BACKENDS] =
+        {.name = "bound_backends",
+         .type = "typeof ip daddr . meta l4proto . th dport . numgen random mod 1 : ip daddr",
+         .key = "annn",
+         .value = "a"},
+    [MAP_BOUND_INSIDE] = {.name = "bound_inside",
+                          .type = "type ipv4_addr . inet_proto . inet_service : inet_service",
+                          .key = "ann",
+                          .value = "n"},
+};
+
+static const struct {
+    const char *name, *hook, *rules;
+} chains[] = {
+    {"translate", NULL,
+     "ip daddr $resolver meta l4proto { tcp, udp } th dport 53 dnat to $gateway:$resolver_port\n"
+     "dnat to ip saddr . ip daddr . tcp dport map @redirects\n"
+     "ip daddr vmap @services\n"
+     "fib daddr type != local return\n"
+     "ip daddr . meta l4proto . th dport vmap @bound_ports\n"
+     "meta l4proto . th dport vmap @ports\n"},
+    {"refuse", NULL, "meta l4proto tcp reject with tcp reset\nreject\n"},
+    /* Turning on ip_forward must not make the host a router for others. */
+    {"foreign", NULL,
+     "ct state established,related accept\n"
+     "ct status dnat accept\n"
+     "iifname @closed drop\n"},
+    /* The fib rule stops spoofing, which rp_filter does not where all.rp_filter is 2. */
+    {"guard", "filter hook prerouting priority raw",
+     "iif lo accept\n"
+     "ip daddr 127.0.0.0/8 drop\n"
+     "iifname != \"kith*\" ip daddr $range drop\n"
+     "iifname != \"kith*\" ip saddr $range drop\n"
+     "iifname \"kithv*\" fib saddr . iif oif missing drop\n"},
+    /* The sender's host checks the destination here; the receiver's host checks the source in `forward`. */
+    {"arriving", "nat hook prerouting priority -101",
+     "iifname \"kithv*\" ip daddr $range ip daddr != { $resolver, $mesh } "
+     "iifgroup . ip daddr != @members drop\n"
+     "iifname \"kithv*\" iifgroup @internal ip daddr != $range drop\n"
+     "jump translate\n"},
+    {"own", "nat hook output priority -101",
+     "meta mark $confined ip daddr $range meta mark . ip daddr != @confined drop\n"
+     "meta mark $confined ip daddr @guarded meta mark . ip daddr != @confined drop\n"
+     "jump translate\n"},
+    {"vouch", "filter hook prerouting priority filter",
+     "ip daddr $range meta mark set meta mark | $seen\n"
+     "ip saddr $range meta mark set meta mark | $seen\n"},
+    {"forward", "filter hook forward priority filter",
+     "iifname != \"kith*\" oifname != \"kith*\" goto foreign\n"
+     "tcp flags syn tcp option maxseg size set rt mtu\n"
+     "ct state established,related accept\n"
+     "ct state invalid drop\n"
+     "ip daddr $services goto refuse\n"
+     "ct status dnat ct original ip daddr != $range accept\n"
+     "iifname \"kithv*\" oifname != \"kithv*\" accept\n"
+     "oifname != \"kithv*\" drop\n"
+     "oifgroup . ip saddr @members accept\n"
+     "iifname \"kithw*\" ip saddr & 0.0.0.255 == 0.0.0.1 accept\n"
+     "drop\n"},
+    /* glibc and Go give up at a closed port. Without the ICMP error they retry, which bridges a restart of kithd. */
+    {"output", "filter hook output priority filter",
+     "ct state new ip daddr $services goto refuse\n"
+     "icmp type destination-unreachable ct original ip daddr $resolver drop\n"},
+    /* Other hosts accept only this host's block, so clients of a published port cross the tunnel as the gateway. */
+    {"leaving", "nat hook postrouting priority srcnat",
+     "ip saddr $range oifname != \"kith*\" oif != lo masquerade\n"
+     "ip saddr . ip daddr @self snat to $gateway\n"
+     "oifname \"kithw*\" ct original ip daddr != $range snat to $gateway\n"
+     "oifname \"kith*\" ip saddr != $range fib saddr type local snat to $gateway\n"},
+};
+
+#define COUNT(array) (sizeof(array) / sizeof(*(array)))
+
+struct ruleset_element {
+    uint32_t set, key[4], value[2];
+};
+
+/* ---- from a plan ---- */
+
+static void add(struct buf *all, struct ruleset_element e)
+{
+    buf_append(all, &e, sizeof(e));
+}
+
+static void add_service(struct buf *all, const struct plan_service *s)
+{
+    if (!s->backends_n)
+        return;
+    add(all, (struct ruleset_element){CHAIN_SERVICE, {s->backends_n}, {0}});
+    add(all, (struct ruleset_element){MAP_SERVICES, {s->address}, {s->backends_n}});
+    for (uint32_t i = 0; i < s->backends_n; i++)
+        add(all, (struct ruleset_element){MAP_SERVICE_BACKENDS, {s->address, i}, {s->backends[i]}});
+}
+
+static void add_port(struct buf *all, const struct plan_port *p)
+{
+    uint32_t protocol = p->at.protocol == PORT_PROTOCOL_UDP ? 17 : 6, port = p->at.port;
+    uint32_t address = p->at.address, n = p->backends_n;
+
+    if (!n)
+        return;
+    add(all, (struct ruleset_element){address ? CHAIN_BOUND : CHAIN_PORT, {n}, {0}});
+    add(all, address ? (struct ruleset_element){MAP_BOUND, {address, protocol, port}, {n}}
+                     : (struct ruleset_element){MAP_PORTS, {protocol, port}, {n}});
+    add(all,
+        address ? (struct ruleset_element){MAP_BOUND_INSIDE, {address, protocol, port}, {p->inside}}
+                : (struct ruleset_element){MAP_PORT_INSIDE, {protocol, port}, {p->inside}});
+    for (uint32_t i = 0; i < n; i++)
+        add(all, address ? (struct ruleset_element){MAP_BOUND_BACKENDS,
+                                                    {address, protocol, port, i},
+                                                    {p->backends[i]}}
+                         : (struct ruleset_element){
+                               MAP_PORT_BACKENDS, {protocol, port, i}, {p->backends[i]}});
+}
+
+static int compare_numbers(const uint32_t *a, const uint32_t *b, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (a[i] != b[i])
+            return a[i] < b[i] ? -1 : 1;
+    }
+    return 0;
+}
+
+static int compare_keys(const struct ruleset_element *a, const struct ruleset_element *b)
+{
+    int order = compare_numbers(&a->set, &b->set, 1);
+
+    return order ? order : compare_numbers(a->key, b->key, COUNT(a->key));
+}
+
+static int compare_elements(const void *a, const void *b)
+{
+    const struct ruleset_element *x = a, *y = b;
+    int order = compare_keys(x, y);
+
+    return order ? order : compare_numbers(x->value, y->value, COUNT(x->value));
+}
+
+void ruleset_make(struct ruleset *r, const struct network_plan *p)
+{
+    struct buf all = {0};
+
+    for (uint32_t i = 0; i < p->members_n; i++)
+        add(&all, (struct ruleset_element){
+                      SET_MEMBERS, {p->members[i].group, p->members[i].address}, {0}});
+    for (uint32_t i = 0; i < p->confined_n; i++)
+        add(&all, (struct ruleset_element){
+                      SET_CONFINED, {p->confined[i].group, p->confined[i].address}, {0}});
+    for (uint32_t i = 0; i < p->guarded_n; i++)
+        add(&all, (struct ruleset_element){SET_GUARDED, {p->guarded[i]}, {0}});
+    for (uint32_t i = 0; i < p->containers_n; i++) {
+        const struct plan_container *c = &p->containers[i];
+
+        add(&all, (struct ruleset_element){SET_SELF, {c->address, c->address}, {0}});
+        if (c->internal)
+            add(&all, (struct ruleset_element){SET_INTERNAL, {c->group}, {0}});
+    }
+    for (uint32_t i = 0; i < p->redirects_n; i++) {
+        const struct plan_redirect *d = &p->redirects[i];
+
+        add(&all, (struct ruleset_element){
+                      MAP_REDIRECTS, {d->from, d->address, d->port}, {d->to, d->to_port}});
+    }
+    for (uint32_t i = 0; i < p->services_n; i++)
+        add_service(&all, &p->services[i]);
+    for (uint32_t i = 0; i < p->ports_n; i++)
+        add_port(&all, &p->ports[i]);
+    ruleset_deinit(r);
+    *r = (struct ruleset){.range = p->range, .block = p->block, .elements = (void *)all.data};
+    size_t n = all.len / sizeof(*r->elements);
+
+    if (n > 1)
+        qsort(r->elements, n, sizeof(*r->elements), compare_elements);
+    for (size_t i = 0; i < n; i++) {
+        if (!r->elements_n || compare_keys(&r->elements[r->elements_n - 1], &r->elements[i]))
+            r->elements[r->elements_n++] = r->elements[i];
+    }
+}
+
+void ruleset_deinit(struct ruleset *r)
+{
+    mem_free(r->elements);
+    *r = (struct ruleset){0};
+}
+
+/* ---- as text ---- */
+
+static bool is_chain(uint32_t set)
+{
+    return set <= CHAIN_BOUND;
+}
+
+static void write_tuple(struct buf *out, const char *kinds, const uint32_t *numbers)
+{
+    for (size_t i = 0; kinds[i]; i++) {
+        buf_str(out, i ? " . " : "");
+        if (kinds[i] == 'a')
+            buf_str(out, ipv4_text(numbers[i]).s);
+        else
+            buf_printf(out, "%u", (unsigned)numbers[i]);
+    }
+}
+
+static void write_declaration(struct buf *out, uint32_t set)
+{
+    buf_printf(out, "add %s " TABLE " %s { %s; }\n", sets[set].value ? "map" : "set",
+               sets[set].name, sets[set].type);
+}
+
+static void write_pick_chain(struct buf *out, const struct ruleset_element *e)
+{
+    static const enum set maps[] = {MAP_SERVICE_BACKENDS, MAP_PORT_BACKENDS, MAP_BOUND_BACKENDS};
+    const char *name = sets[e->set].name;
+    unsigned n = e->key[0];
+
+    buf_printf(out, "add chain " TABLE " %s%u\nflush chain " TABLE " %s%u\n", name, n, name, n);
+    buf_printf(out, "add rule " TABLE " %s%u dnat to %s . numgen random mod %u map @%s", name, n,
+               sets[e->set].type, n, sets[maps[e->set]].name);
+    if (e->set != CHAIN_SERVICE)
+        buf_printf(out, " : %s map @%s_inside", sets[e->set].type, name);
+    buf_byte(out, '\n');
+}
+
+struct
+    writer { /* joins consecutive elements of one set into one command, which nft parses faster */
+    struct buf *out;
+    bool adds;
+    uint32_t open; /* the set of the unfinished command; SETS: none */
+};
+
+static void finish(struct writer *w)
+{
+    if (w->open != SETS)
+        buf_str(w->out, " }\n");
+    w->open = SETS;
+}
+
+static void write_element(struct writer *w, const struct ruleset_element *e)
+{
+    if (w->open != e->set)
+        finish(w);
+    if (is_chain(e->set)) { /* an unused one is harmless, so none is deleted */
+        if (w->adds)
+            write_pick_chain(w->out, e);
+        return;
+    }
+    if (w->open == SETS)
+        buf_printf(w->out, "%s element " TABLE " %s { ", w->adds ? "add" : "delete",
+                   sets[e->set].name);
+    else
+        buf_str(w->out, ", ");
+    w->open = e->set;
+    write_tuple(w->out, sets[e->set].key, e->key);
+    if (!w->adds || !sets[e->set].value)
+        return;
+    buf_str(w->out, " : ");
+    if (sets[e->set].chain)
+        buf_printf(w->out, "goto %s", sets[e->set].chain);
+    write_tuple(w->out, sets[e->set].value, e->value);
+}
+
+/* Adds or deletes the elements of `r` that `other` lacks. */
+static void write_missing(struct buf *out, const struct ruleset *r, const struct ruleset *other,
+                          bool adds)
+{
+    struct writer w = {out, adds, SETS};
+    uint32_t k = 0;
+
+    for (uint32_t i = 0; i < r->elements_n; i++) {
+        while (k < other->elements_n && compare_elements(&other->elements[k], &r->elements[i]) < 0)
+            k++;
+        if (k == other->elements_n || compare_elements(&other->elements[k], &r->elements[i]))
+            write_element(&w, &r->elements[i]);
+    }
+    finish(&w);
+}
+
+void ruleset_write_change(struct buf *out, const struct ruleset *from, const struct ruleset *to)
+{
+    write_missing(out, from, to, /* adds= */ false);
+    write_missing(out, to, from, /* adds= */ true);
+}
+
+static void write_variables(struct buf *out, const struct ruleset *r)
+{
+    buf_printf(out, "define range = %s/%u\n", ipv4_text(r->range.base).s, r->range.bits);
+    buf_printf(out, "define services = %s/%u\n", ipv4_text(range_service(r->range, 0)).s,
+               r->range.bits + 2u);
+    buf_printf(out, "define resolver = %s\n", ipv4_text(range_resolver(r->range)).s);
+    buf_printf(out, "define mesh = %s\n", ipv4_text(range_mesh(r->range)).s);
+    buf_printf(out, "define gateway = %s\n", ipv4_text(block_gateway(r->block)).s);
+    buf_printf(out, "define confined = %u-%u\n", RULESET_CONFINED, RULESET_CONFINED_LAST);
+    buf_printf(out, "define resolver_port = %d\ndefine seen = %u\n", PORT_RESOLVER, RULESET_MARK);
+}
+
+static void write_chains(struct buf *out)
+{
+    for (size_t i = 0; i < COUNT(chains); i++) {
+        struct bytes rest = bytes_str(chains[i].rules);
+
+        buf_printf(out, "add chain " TABLE " %s", chains[i].name);
+        if (chains[i].hook)
+            buf_printf(out, " { type %s; }", chains[i].hook);
+        buf_byte(out, '\n');
+        while (rest.len) {
+            size_t len =
+                (size_t)((const uint8_t *)memchr(rest.data, '\n', rest.len) - rest.data) + 1;
+
+            buf_printf(out, "add rule " TABLE " %s %.*s", chains[i].name, (int)len,
+                       (const char *)rest.data);
+            rest = bytes_of(rest.data + len, rest.len - len);
+        }
+    }
+}
+
+void ruleset_write(struct buf *out, const struct ruleset *r, const struct bytes *closed,
+                   uint32_t closed_n, bool recreate)
+{
+    write_variables(out, r);
+    buf_str(out, "add table " TABLE "\n");
+    buf_str(out,
+            recreate ? "delete table " TABLE "\nadd table " TABLE "\n" : "flush table " TABLE "\n");
+    buf_str(out, "add set " TABLE " closed { type ifname; }\nflush set " TABLE " closed\n");
+    for (uint32_t set = SET_MEMBERS; set < SETS; set++) {
+        write_declaration(out, set);
+        buf_printf(out, "flush %s " TABLE " %s\n", sets[set].value ? "map" : "set", sets[set].name);
+    }
+    write_chains(out);
+    for (uint32_t i = 0; i < closed_n; i++) {
+        /* nft has no way to quote these two. */
+        if (closed[i].len && !memchr(closed[i].data, '"', closed[i].len) &&
+            !memchr(closed[i].data, '*', closed[i].len))
+            buf_printf(out, "add element " TABLE " closed { \"" BYTES_FMT "\" }\n",
+                       BYTES_ARG(closed[i]));
+    }
+    write_missing(out, r, &(struct ruleset){0}, /* adds= */ true);
+}

@@ -1,0 +1,44 @@
+#ifndef KITH_NETWORK_RULESET_H
+#define KITH_NETWORK_RULESET_H
+/*
+ * The nftables table `ip kith` of one host, as input for `nft -f`.
+ *
+ * The rules depend only on the range and the block. Everything else is an element of a set or map, so a change of the
+ * plan is a short transaction. All services with the same number of backends share one chain, which keeps the load time
+ * linear.
+ *
+ * The table marks what it has seen with RULESET_MARK, and a routing rule discards unmarked packets to the range. The
+ * networks therefore stay isolated when something deletes the table.
+ */
+#include "core/wire/gen/network.h"
+#include "lib/base/buf.h"
+
+#define RULESET_TABLE "kith"
+#define RULESET_MARK  0x2000000u
+/* Socket marks of confined services (core/control/network/confining.h). Kubernetes uses the two bits above them. */
+#define RULESET_CONFINED      0x4b0000u
+#define RULESET_CONFINED_LAST 0x4b3fffu
+
+struct ruleset_element;
+
+struct ruleset { /* a zeroed one is valid and empty */
+    struct network_range range;
+    uint32_t block;
+    struct ruleset_element *elements; /* ordered by set and key */
+    uint32_t elements_n;
+};
+
+/* Replaces what *r holds. */
+void ruleset_make(struct ruleset *r, const struct network_plan *p);
+void ruleset_deinit(struct ruleset *r);
+
+/* The whole table, in place of its present content. `closed` are the links that did not forward packets before Kith
+ * turned forwarding on. With `recreate` the table is deleted first, which also removes definitions of other versions,
+ * but may fail connections that are being made at that moment. */
+void ruleset_write(struct buf *out, const struct ruleset *r, const struct bytes *closed,
+                   uint32_t closed_n, bool recreate);
+
+/* The transaction that turns one into the other; nothing if they are equal. Range and block must be the same. */
+void ruleset_write_change(struct buf *out, const struct ruleset *from, const struct ruleset *to);
+
+#endif

@@ -1,0 +1,39 @@
+#ifndef KITH_PEER_INFO_H
+#define KITH_PEER_INFO_H
+/*
+ * The data of `kith info`. Each part adds its counters, and this module adds those that belong to no part. Counters
+ * from outside the state machine (connections, queues) are requested first, so the response to get_info is sent when
+ * EVENT_COUNTED arrives. Nothing is collected without a request. This module also responds to the ping of `kith probe`.
+ */
+#include "core/control/control.h"
+#include "core/gossip/gossip.h"
+
+#define INFO_ASKS_MAX 16 /* that wait for one sample; more are refused as busy */
+
+struct info_ask {
+    uint64_t route, correlation;
+};
+
+struct info_about {
+    struct bytes name, version;
+    kith_time started_us;
+    uint64_t steps;
+    uint64_t store_failures;
+    uint64_t outbox_count, outbox_dropped;
+    struct post_count
+        received[POST_LANES]; /* by the lane that the frame says, if it is one of ours */
+    struct info_ask asks[INFO_ASKS_MAX];
+    size_t asks_n;
+};
+
+void info_count(struct info_about *about, enum wire_lane lane, size_t bytes); /* a frame came in */
+
+/* Takes get_info and ping. False: another kind of request. */
+bool info_receive(struct info_about *about, struct turn *t, const struct incoming *in);
+
+/* Answers all who asked. */
+void info_counted(struct info_about *about, const struct gossip *gossip,
+                  const struct control *control, const struct members *members, struct turn *t,
+                  const struct event_counted *counted);
+
+#endif

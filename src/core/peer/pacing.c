@@ -1,0 +1,137 @@
+#include "core/peer/pacing.h"
+
+#include "core/wire/gen/service.h"
+
+static bool is_first_start(const struct instance_row *i)
+{
+    bool rising = i->state == INSTANCE_STATE_PENDING || i->state == INSTANCE_STATE_STARTING ||
+                  i->state == INSTANCE_STATE_RUNNING;
+
+    return rising && !i->restarts && !i->ends && !i->given_up && !i->yields &&
+           ulid_is_zero(&i->unreached);
+}
+
+static bool is_routine_instance(const struct row *row)
+{
+    struct instance_row instance;
+    struct arena mem = {0};
+    struct wire_error err;
+
+    if (row->table != TABLE_ID_INSTANCE || row_is_tombstone(row))
+        return false;
+    bool routine =
+        instance_row_decode(&instance, row->value, &mem, &err) == 0 && is_first_start(&instance);
+
+    arena_deinit(&mem);
+    return routine;
+}
+
+static bool precedes_starts(const struct row *row)
+{
+    return !row_is_tombstone(row) &&
+           (row->table == TABLE_ID_SERVICE || row->table == TABLE_ID_SPEC ||
+            row->table == TABLE_ID_COUNT || row->table == TABLE_ID_PLACEMENT);
+}
+
+struct paced_row pacing_classify(const struct row *row)
+{
+    bool starts = is_routine_instance(row);
+
+    return (struct paced_row){.routine = starts || row->table == TABLE_ID_COORD,
+                              .of_start = starts || precedes_starts(row)};
+}
+
+/* `changing`: more own rows are likely. */
+static void continue_surge(struct pacing *p, bool changing, kith_time now_us)
+{
+    if (now_us >= p->resumable_until_us)
+        return;
+    p->surge_until_us = now_us + PACING_SURGE_LASTS + PACING_SURGE_LAGS * p->overload_us;
+    if (changing)
+        p->changing_until_us = p->surge_until_us;
+}
+
+void pacing_add(struct pacing *p, struct paced_row row, size_t members, kith_time now_us)
+{
+    static const struct token_rate calm = {PACING_SURGE_ROWS, PACING_SURGE_ROWS};
+
+    if (row.own && !p->has_own)
+        p->own_since_us = now_us;
+    p->has_own = p->has_own || row.own;
+    p->urgent = p->urgent || row.moved_member || (row.own && !row.routine);
+    p->must_store = p->must_store || !row.routine;
+    if (!row.of_start || members < PACING_SURGE_MEMBERS)
+        return;
+    if (!token_bucket_take(&p->rows, calm, now_us, 1, /* reserve_permille= */ 0) ||
+        now_us < p->backlog_until_us || p->overload_us > 0) {
+        p->resumable_until_us = now_us + PACING_SURGE_RESUMES;
+        p->interval_us = kith_time_min((kith_time)members * PACING_PER_MEMBER, PACING_BACKLOG_MAX);
+    }
+    continue_surge(p, row.own || !row.routine, now_us);
+}
+
+void pacing_see_backlog(struct pacing *p, kith_time now_us)
+{
+    continue_surge(p, /* changing= */ true, now_us);
+    if (now_us < p->resumable_until_us)
+        p->backlog_until_us = now_us + PACING_SURGE_LASTS;
+}
+
+void pacing_see_effects(struct pacing *p, const struct effects *effects, uint64_t token)
+{
+    for (size_t i = 0; i < effects->count; i++) {
+        if (effects->items[i].wait < token)
+            continue;
+        if (effects->items[i].kind == EFFECT_START)
+            p->must_store = true;
+        else
+            p->urgent = true;
+    }
+}
+
+void pacing_hurry(struct pacing *p)
+{
+    p->urgent = true;
+}
+
+static kith_time push_due_us(const struct pacing *p)
+{
+    kith_time due_us = kith_time_min(p->own_since_us + PACING_MAX, p->changing_until_us);
+
+    return kith_time_min(due_us > p->backlog_until_us ? due_us : p->backlog_until_us,
+                         p->own_since_us + p->interval_us);
+}
+
+static kith_time store_due_us(const struct pacing *p)
+{
+    return kith_time_min(p->stored_us + kith_time_min(p->interval_us, PACING_STORE_MAX),
+                         p->surge_until_us);
+}
+
+enum pacing_action pacing_decide(struct pacing *p, bool unstored, kith_time now_us)
+{
+    bool push = p->urgent || now_us >= (p->has_own ? push_due_us(p) : store_due_us(p));
+    bool store = push || p->must_store || (unstored && now_us >= store_due_us(p));
+
+    if (store && unstored)
+        p->stored_us = now_us;
+    p->has_own = p->has_own && !push;
+    p->urgent = p->must_store = false;
+    kith_time due_us = kith_time_min(p->has_own ? push_due_us(p) : KITH_NEVER,
+                                     unstored && !store ? store_due_us(p) : KITH_NEVER);
+
+    p->due_us = due_us == KITH_NEVER ? 0 : due_us;
+    if (push)
+        return PACING_PUSH_AND_STORE;
+    return store ? PACING_STORE : PACING_WAIT;
+}
+
+void pacing_suspend(struct pacing *p)
+{
+    p->due_us = 0;
+}
+
+kith_time pacing_deadline(const struct pacing *p)
+{
+    return p->due_us ? p->due_us : KITH_NEVER;
+}

@@ -1,0 +1,703 @@
+/*
+ * One step of a peer:
+ *
+ *   1. the event goes to the part that owns it;
+ *   2. parts hear of every row that changed, and may write more, until nothing changes;
+ *   3. rows written here go to the others as soon as they are on disk here;
+ *   4. the step's writes leave as one store batch; after a frame behind which there are more, these two
+ *      wait for the last of them, so that a burst costs one batch and few messages. They also wait for pacing.h;
+ *   5. what waits for a batch stays in the outbox, the rest leaves.
+ */
+#include "core/peer/peer.h"
+
+#include "core/auth/authority.h"
+#include "core/control/control.h"
+#include "core/gossip/gossip.h"
+#include "core/peer/end.h"
+#include "core/peer/info.h"
+#include "core/peer/outbox.h"
+#include "core/peer/pacing.h"
+#include "core/peer/store_watch.h"
+#include "core/peer/stream_gate.h"
+#include "core/state/journal.h"
+#include "core/state/loads.h"
+#include "core/state/owners.h"
+#include "core/state/restore.h"
+#include "lib/base/mem.h"
+#include "lib/base/rng.h"
+
+#include <assert.h>
+#include <string.h>
+
+struct peer {
+    bool started;
+    struct rng rng;
+    struct ulid_source ulids;
+    struct post post;
+    struct state *state;
+    struct members *members;
+    struct journal *journal;
+    struct loads *loads;
+    struct sync *sync;
+    struct restore *restore;
+    struct gossip *gossip;
+    struct control *control;
+    struct outbox *outbox;
+    struct contents *shared; /* borrowed; NULL */
+    struct effects step;     /* of the step under way, before the outbox */
+    struct buf name, version;
+    struct end end;
+    struct info_about about;
+    struct store_watch disk;
+    struct pacing pacing;
+    kith_time state_at_us; /* when the state or the members want the time */
+    bool resets;           /* it restarts with an empty state, and waits only for the disk */
+    bool backing_up;       /* before that */
+};
+
+/* Rows that parts write in answer to rows settle in a few rounds; more means two parts undo each
+ * other. */
+#define SETTLE_ROUNDS_MAX 64
+
+/* ---- messages that cross a bridge ---- */
+
+/* Topics that cross bridges: connects gossip, which has the messages, to control, which has the bridges. */
+
+/* Once all rows of the step have settled. */
+static void peer_cross(struct gossip *g, struct control *c, struct turn *t)
+{
+    const struct topic_message *message, *heard;
+    const struct bytes *patterns = NULL;
+    struct arena mem = {0};
+    struct bytes cluster;
+    uint32_t n = control_listens(c, &patterns, &mem);
+
+    gossip_listen(g, t, patterns, n);
+    n = gossip_heard(g, &heard);
+    if (n) {
+        control_topics(c, t, heard, n);
+        gossip_forget_heard(g);
+    }
+    while (control_take_topic(c, &message, &cluster))
+        gossip_topic(g, t, message, cluster);
+    arena_deinit(&mem);
+}
+
+/* ---- the peer ---- */
+
+struct peer *peer_new(struct contents *shared)
+{
+    struct peer *p = mem_alloc(sizeof(*p));
+    p->shared = shared;
+    return p;
+}
+
+void peer_free(struct peer *p)
+{
+    if (p->started) {
+        control_free(p->control);
+        gossip_free(p->gossip);
+        restore_free(p->restore);
+        sync_free(p->sync);
+        loads_free(p->loads);
+        journal_free(p->journal);
+        members_free(p->members);
+        state_free(p->state);
+        outbox_free(p->outbox);
+    }
+    effects_deinit(&p->step);
+    buf_deinit(&p->name);
+    buf_deinit(&p->version);
+    mem_free(p);
+}
+
+const struct state *peer_state(const struct peer *p)
+{
+    return p->state;
+}
+
+const struct loads *peer_loads(const struct peer *p)
+{
+    return p->loads;
+}
+
+const struct journal *peer_journal(const struct peer *p)
+{
+    return p->journal;
+}
+
+const struct members *peer_members(const struct peer *p)
+{
+    return p->members;
+}
+
+/* What every part gets for this event. */
+static struct turn peer_turn(struct peer *p, const struct event *event)
+{
+    return (struct turn){
+        .now_us = event->now_us,
+        .wall_us = event->wall_us,
+        .boot_us = event->boot_us ? event->boot_us : event->now_us,
+        .rng = &p->rng,
+        .ulids = &p->ulids,
+        .state = p->state,
+        .journal = p->journal,
+        .loads = p->loads,
+        .out = &p->step,
+        .post = &p->post,
+        .ring = p->gossip ? gossip_ring(p->gossip) : NULL,
+        .first_start = p->gossip ? gossip_first_start(p->gossip) : NULL,
+    };
+}
+
+/* ---- the first step ---- */
+
+static struct bytes local(const struct event_start *s, const char *name)
+{
+    for (size_t i = 0; i < s->locals_n; i++) {
+        if (bytes_equal_str(s->locals[i].name, name))
+            return s->locals[i].value;
+    }
+    return (struct bytes){0};
+}
+
+/* Each start has an incarnation larger than any before, stored before anyone hears it: so own rows
+ * never repeat a version, whatever the last run had not written down. */
+static uint64_t next_incarnation(const struct state *state, const struct event_start *s)
+{
+    uint64_t last = 0, row = state_major(state, TABLE_ID_MEMBER, ulid_bytes(&s->node));
+    struct bytes stored = local(s, "node/incarnation");
+    if (stored.len == sizeof(last))
+        memcpy(&last, stored.data, sizeof(last));
+    last = row > last ? row : last;
+    /* Rows up to the verdict's incarnation are dropped if it says that this host was forgotten (core_forget()). */
+    if (state_major(state, TABLE_ID_VERDICT, ulid_bytes(&s->node)) == last + 1)
+        last++;
+    return last + 1;
+}
+
+static void load(struct peer *p, const struct event *event)
+{
+    const struct event_start *s = &event->start;
+
+    state_clock(p->state, event->wall_us, event->now_us);
+    for (size_t i = 0; i < s->records_n; i++) {
+        if (state_load(p->state, s->records[i]) != 0)
+            effect_log(&p->step, LOG_WARN_, "a stored row is unreadable and was skipped");
+    }
+    for (size_t i = 0; i < s->locals_n; i++) {
+        state_load_collected(p->state, s->locals[i].name, s->locals[i].value);
+        (void)state_load_conflict(p->state, s->locals[i].name, s->locals[i].value);
+    }
+    static const enum table_id tables[] = {TABLE_ID_MEMBER, TABLE_ID_VERDICT};
+    for (size_t i = 0; i < sizeof(tables) / sizeof(tables[0]); i++) {
+        struct member before;
+        const struct row *row = state_first(p->state, tables[i], (struct bytes){0});
+        for (; row; row = state_next(p->state, row, (struct bytes){0}))
+            members_changed(p->members, row, event->wall_us, &before);
+    }
+    members_remembered(p->members, event->wall_us);
+}
+
+/* EVENT_START: makes the parts, loads what was stored, and starts them. */
+static void peer_start(struct peer *p, const struct event *event)
+{
+    const struct event_start *s = &event->start;
+    assert(!p->started);
+    p->started = true;
+    rng_seed(&p->rng, s->seed);
+    p->post = (struct post){.cluster = s->cluster, .self = s->node, .boot = s->boot};
+    struct state_config config = {.cluster = s->cluster,
+                                  .self = s->node,
+                                  .shared = p->shared,
+                                  .conflicts_us = s->conflicts_us};
+    p->state = state_new(&config);
+    p->members = members_new();
+    p->journal = journal_new();
+    p->loads = loads_new();
+    p->sync = sync_new(p->members);
+    p->restore = restore_new(p->members);
+    p->gossip = gossip_new(p->members, p->sync);
+    p->control = control_new(p->members);
+    p->outbox = outbox_new();
+    buf_append(&p->name, s->name.data, s->name.len);
+    buf_append(&p->version, s->version.data, s->version.len);
+    p->about.name = buf_bytes(&p->name);
+    p->about.version = buf_bytes(&p->version);
+    p->about.started_us = event->now_us;
+
+    load(p, event);
+    uint64_t incarnation = next_incarnation(p->state, s);
+    state_set_incarnation(p->state, incarnation);
+    state_put_local(p->state, bytes_str("node/incarnation"),
+                    bytes_of(&incarnation, sizeof(incarnation)));
+    if (!s->insecure)
+        owners_start(p->state, s->sign_secret);
+    struct turn t = peer_turn(p, event);
+    control_remember(p->control, &s->node);
+    gossip_start(p->gossip, &t, s);
+    control_start(p->control, &t, s);
+    restore_start(p->restore, &t, s, local(s, RESTORE_LOCAL));
+}
+
+/* ---- later steps ---- */
+
+static bool leave_receive(struct peer *p, struct turn *t, const struct incoming *in)
+{
+    if (in->envelope->kind != WIRE_LEAVE)
+        return false;
+    if (!authority_sends(in->who.kind, AUTHORITY_MEMBER)) {
+        turn_fail(t, in, FAIL_CODE_NOT_ALLOWED, "this key may not make the host leave");
+        return true;
+    }
+    struct buf payload = {0};
+    struct done done = {
+        .text = bytes_str(
+            "leaving: stopping this host's instances first, dependants before their dependencies")};
+    done_encode(&payload, &done);
+    turn_reply(t, in, WIRE_DONE, buf_bytes(&payload), 0);
+    buf_deinit(&payload);
+    gossip_resign(p->gossip, t);
+    p->end.leave = true;
+    end_leave(&p->end, t->now_us);
+    control_leave(p->control, t);
+    return true;
+}
+
+static bool receive_gossip(struct peer *p, struct turn *t, const struct incoming *in)
+{
+    struct ack ack;
+    struct bytes changed;
+    if (!gossip_receive(p->gossip, t, in))
+        return false;
+    if (gossip_done(p->gossip, &ack, &changed))
+        control_confirm(p->control, t, in, &ack, WIRE_CHANGED, changed);
+    return true;
+}
+
+static void receive(struct peer *p, struct turn *t, const struct event_frame *e)
+{
+    struct frame frame;
+    struct wire_error err;
+    if (e->socket == SOCKET_GATEWAY) {
+        control_from_remote(p->control, t, e);
+        return;
+    }
+    if (frame_unpack(&frame, e->frame, &p->post.cluster, &err) != 0) {
+        gossip_garbage(p->gossip, t, e, err.why);
+        return;
+    }
+    struct incoming in = {.envelope = &frame.envelope,
+                          .payload = frame.payload,
+                          .socket = e->socket,
+                          .route = e->route,
+                          .from = e->from};
+    if (!gossip_identify(p->gossip, t, e, &frame.envelope, &in.who)) {
+        control_turned_away(p->control, t, &in);
+        return;
+    }
+    info_count(&p->about, frame.envelope.lane, e->frame.len);
+    if (!control_admit(p->control, t, &in))
+        return;
+    bool known = store_watch_refuses(&p->disk, t, &in) ||
+                 stream_gate_receive(p->members, t, &in, e) || receive_gossip(p, t, &in) ||
+                 sync_receive(p->sync, t, &in) || control_receive(p->control, t, &in) ||
+                 leave_receive(p, t, &in) || info_receive(&p->about, t, &in);
+    gossip_check_signatures(p->gossip, t, e, &in.who);
+    if (!known && in.who.kind != PRINCIPAL_KIND_NODE)
+        turn_fail(t, &in, FAIL_CODE_BAD_REQUEST, "unknown kind of request: %u",
+                  (unsigned)in.envelope->kind);
+}
+
+static void stored(struct peer *p, struct turn *t, uint64_t token, struct effects *ret)
+{
+    state_stored(p->state, token);
+    outbox_stored(p->outbox, token, ret);
+    store_watch_stored(&p->disk, t);
+}
+
+static void store_failed(struct peer *p, struct turn *t, uint64_t token)
+{
+    state_store_failed(p->state, token);
+    outbox_failed(p->outbox, token, state_token(p->state));
+    p->about.store_failures++;
+    store_watch_failed(&p->disk, t);
+}
+
+static void stop(struct peer *p, struct turn *t, bool leave, kith_time back_us)
+{
+    control_stop(p->control, t);
+    if (!leave && (back_us == 0 || members_alive(p->members) <= 1)) {
+        end_stop(&p->end); /* nobody would hear of it */
+        return;
+    }
+    if (!leave) {
+        end_pause(&p->end, t->now_us, back_us);
+        return;
+    }
+    p->end.leave = true;
+    end_leave(&p->end, t->now_us);
+    control_leave(p->control, t);
+}
+
+static void pass_time(struct peer *p, struct turn *t)
+{
+    gossip_time(p->gossip, t);
+    sync_time(p->sync, t);
+    restore_time(p->restore, t, sync_has_caught_up(p->sync));
+    control_time(p->control, t);
+    state_time(p->state);
+}
+
+/* What the host tells others of its load says also whether its disk takes writes. */
+static void take_sample(struct peer *p, struct turn *t, struct event_sample sample)
+{
+    store_watch_sample(&p->disk, t);
+    if (store_watch_is_still(&p->disk))
+        sample.memory_permille = LOADS_STILL;
+    gossip_sample(p->gossip, t, &sample);
+    p->pacing.overload_us = gossip_overload(p->gossip);
+    control_sample(p->control, t);
+}
+
+static void take_link(struct peer *p, struct turn *t, const struct event_link *link)
+{
+    gossip_link(p->gossip, t, link);
+    control_link(p->control, link);
+}
+
+/* What was read out of this host's files. */
+static void take_read(struct peer *p, struct turn *t, const struct event *event)
+{
+    if (event->kind == EVENT_LOG_READ)
+        control_log_read(p->control, t, &event->log_read);
+    else if (event->kind == EVENT_SIZED)
+        control_sized(p->control, t, &event->sized);
+    else if (event->kind == EVENT_ZONE_READ)
+        control_zone_read(p->control, t, &event->zone_read);
+    else if (event->kind == EVENT_HISTORY_READ)
+        control_history_read(p->control, t, &event->history_read);
+    else
+        control_audited(p->control, t, &event->audited);
+}
+
+static void dispatch(struct peer *p, struct turn *t, const struct event *event, struct effects *ret)
+{
+    switch (event->kind) {
+    case EVENT_START:
+    case EVENT_FLUSH:
+        break;
+    case EVENT_FRAME:
+        receive(p, t, &event->frame);
+        break;
+    case EVENT_TIME:
+        pass_time(p, t);
+        break;
+    case EVENT_STORED:
+        stored(p, t, event->token, ret);
+        break;
+    case EVENT_STORE_FAILED:
+        store_failed(p, t, event->token);
+        break;
+    case EVENT_LINK:
+        take_link(p, t, &event->link);
+        break;
+    case EVENT_CLAIMED:
+        control_claimed(p->control, t, &event->claimed);
+        break;
+    case EVENT_STARTED:
+        control_started(p->control, t, &event->started);
+        break;
+    case EVENT_EXITED:
+        control_exited(p->control, t, &event->exited);
+        break;
+    case EVENT_CHECKED:
+        control_checked(p->control, t, &event->checked);
+        gossip_checked(p->gossip, t, &event->checked);
+        break;
+    case EVENT_SAMPLE:
+        take_sample(p, t, event->sample);
+        break;
+    case EVENT_MESH:
+        control_mesh(p->control, t, event->mesh);
+        break;
+    case EVENT_NETWORK:
+    case EVENT_LISTENERS:
+        control_network(p->control, t, event);
+        break;
+    case EVENT_SIZED:
+    case EVENT_ZONE_READ:
+    case EVENT_LOG_READ:
+    case EVENT_HISTORY_READ:
+    case EVENT_AUDITED:
+        take_read(p, t, event);
+        break;
+    case EVENT_EXEC_SAID:
+        control_exec_said(p->control, t, &event->exec_said);
+        break;
+    case EVENT_MEASURE:
+        control_measure(p->control, t, &event->measure);
+        break;
+    case EVENT_ACME:
+    case EVENT_TELEMETRY:
+    case EVENT_REMEDIATED:
+    case EVENT_NOTIFIED:
+        control_acted(p->control, t, event);
+        break;
+    case EVENT_LOOKUP_FAILED:
+        control_lookup_failed(p->control, t);
+        break;
+    case EVENT_COUNTED:
+        info_counted(&p->about, p->gossip, p->control, p->members, t, &event->counted);
+        break;
+    case EVENT_BACKED_UP:
+        control_backed_up(p->control, t, &event->backed_up);
+        break;
+    case EVENT_DATA_MOVED:
+        control_data_moved(p->control, t, &event->data_moved);
+        break;
+    case EVENT_STOP:
+        stop(p, t, event->leave, event->back_us);
+        break;
+    }
+}
+
+static void pace_row(struct peer *p, struct turn *t, const struct row *row, bool moved)
+{
+    struct paced_row paced = pacing_classify(row);
+
+    paced.own = ulid_equal(&row->origin, &p->post.self);
+    paced.moved_member = moved;
+    pacing_add(&p->pacing, paced, members_alive(p->members), t->now_us);
+    if (!paced.routine)
+        gossip_forward_now(p->gossip, t->now_us);
+}
+
+static void tell_row(struct peer *p, struct turn *t, const struct row *row,
+                     const struct member *before)
+{
+    pace_row(p, t, row, before != NULL);
+    gossip_changed(p->gossip, t, row, before);
+    control_changed(p->control, t, row, before);
+    if (before)
+        stream_gate_member(p->members, t, before);
+}
+
+/* Those that were to be back by now. */
+static bool tell_overdue(struct peer *p, struct turn *t)
+{
+    struct member before;
+    bool any = false;
+    for (; members_overdue(p->members, t->wall_us, &before); any = true)
+        tell_row(p, t, state_get(p->state, TABLE_ID_MEMBER, ulid_bytes(&before.id)), &before);
+    return any;
+}
+
+/* Lets every part hear of every changed row. False: none had changed. What parts write meanwhile is in
+ * the next list; rows that it replaces stay readable for the rest of the step. */
+static bool tell(struct peer *p, struct turn *t)
+{
+    const struct row *const *rows;
+    size_t n = state_take_changes(p->state, &rows);
+    t->changed = n;
+    for (size_t i = 0; i < n; i++) {
+        struct member before;
+        bool moved = members_changed(p->members, rows[i], t->wall_us, &before);
+        tell_row(p, t, rows[i], moved ? &before : NULL);
+    }
+    return tell_overdue(p, t) || n > 0;
+}
+
+/* Whoever may listen no longer unsubscribes, as if by itself. */
+static void end_subscriptions(struct peer *p, struct turn *t)
+{
+    struct incoming in;
+    while (control_take_unsubscribe(p->control, t, &in))
+        (void)gossip_receive(p->gossip, t, &in);
+}
+
+/* Until no row changes and nothing is left to decide. */
+static void settle(struct peer *p, struct turn *t)
+{
+    for (int round = 0; round < SETTLE_ROUNDS_MAX; round++) {
+        bool changed = tell(p, t);
+        if (!control_settle(p->control, t) && !changed)
+            return;
+    }
+    effect_log(t->out, LOG_ERROR_, "rows did not settle in %d rounds", SETTLE_ROUNDS_MAX);
+}
+
+/* A forgotten host sends none of its rows any more. Its registry is the last copy if two sides of a partition forgot
+ * each other, so it writes a backup first. Until then it stores nothing: after a crash it gets the verdict again. */
+static void back_up_first(struct peer *p, struct turn *t)
+{
+    const char *name =
+        arena_printf(&t->out->mem, "forgotten-%lld.backup", (long long)(t->wall_us / KITH_SEC));
+
+    p->resets = p->backing_up = true;
+    effects_add(t->out, &(struct effect){.kind = EFFECT_BACKUP, .backup.path = bytes_str(name)});
+}
+
+/* Once the disk has none of its rows, the daemon starts once more. */
+static void begin_anew(struct peer *p, struct turn *t, struct bytes backup_error)
+{
+    uint64_t stamp;
+
+    if (backup_error.len)
+        effect_log(t->out, LOG_ERROR_, "cannot back up the registry: " BYTES_FMT,
+                   BYTES_ARG(backup_error));
+    (void)gossip_starts_empty(p->gossip, &stamp);
+    p->backing_up = false;
+    state_start_empty(p->state);
+    state_put_local(p->state, bytes_str("node/anew"), bytes_of(&stamp, sizeof(stamp)));
+    effects_add(t->out, &(struct effect){
+                            .kind = EFFECT_EXIT, .again = true, .wait = state_token(p->state)});
+}
+
+static void push(struct peer *p, struct turn *t)
+{
+    struct buf rows = {0};
+    uint64_t before = effects_wait(t->out, state_unstored(p->state));
+    while (state_take_push(p->state, &rows)) {
+        gossip_broadcast(p->gossip, t, buf_bytes(&rows));
+        buf_reset(&rows);
+    }
+    effects_wait(t->out, before);
+    buf_deinit(&rows);
+}
+
+/* While the disk refuses writes, or is far behind, nothing is pushed either: what goes out then is what is stored
+ * then. */
+static void push_and_store(struct peer *p, struct turn *t)
+{
+    if (p->backing_up || !store_watch_takes(&p->disk, t)) {
+        pacing_suspend(&p->pacing);
+        return;
+    }
+    bool unstored = state_unstored(p->state) == state_token(p->state);
+    enum pacing_action action = pacing_decide(&p->pacing, unstored, t->now_us);
+
+    if (action == PACING_PUSH_AND_STORE)
+        push(p, t);
+    if (action != PACING_WAIT)
+        state_take_batch(p->state, t->out);
+}
+
+/* Moves the end of the run on. True: the daemon ends with this step. */
+static bool end(struct peer *p, struct turn *t)
+{
+    if (control_halted(p->control))
+        end_leave(&p->end, t->now_us);
+    if (end_awaits_instances(&p->end))
+        end_extend(&p->end, control_grace_end(p->control));
+    switch (end_next(&p->end, t->now_us, control_idle(p->control))) {
+    case END_GOODBYE:
+        if (p->end.leave || p->end.back_us > 0)
+            gossip_leave(p->gossip, t, p->end.leave ? 0 : p->end.back_us);
+        return false;
+    case END_EXIT:
+        return true;
+    default:
+        return false;
+    }
+}
+
+/* The wall clock may be stepped at any time: what it says is translated again in every step. */
+static kith_time state_at(const struct peer *p, const struct event *event)
+{
+    kith_time at_us =
+        kith_time_min(state_deadline_wall(p->state), members_deadline_wall(p->members));
+    if (at_us == KITH_NEVER)
+        return KITH_NEVER;
+    if (event->kind == EVENT_TIME && at_us <= event->wall_us)
+        return KITH_NEVER; /* it waits for the disk, which says when */
+    kith_time left_us = at_us > event->wall_us ? at_us - event->wall_us : 0;
+    return left_us < KITH_NEVER - event->now_us ? event->now_us + left_us : KITH_NEVER;
+}
+
+static void follow_surge(struct peer *p, const struct turn *t)
+{
+    if (gossip_is_behind(p->gossip))
+        pacing_see_backlog(&p->pacing, t->now_us);
+    gossip_surge(p->gossip, p->pacing.surge_until_us);
+    control_surge(p->control, p->pacing.surge_until_us);
+}
+
+/* An event and all that follows from it. True: the daemon ends. */
+static bool live(struct peer *p, struct turn *t, const struct event *event, struct effects *ret)
+{
+    uint64_t stamp;
+
+    follow_surge(p, t);
+    dispatch(p, t, event, ret);
+    if (sync_has_caught_up(p->sync))
+        control_caught_up(p->control);
+    settle(p, t);
+    if (gossip_starts_empty(p->gossip, &stamp)) {
+        back_up_first(p, t);
+        return false;
+    }
+    end_subscriptions(p, t);
+    bool ends = end(p, t);
+    settle(p, t);
+    peer_cross(p->gossip, p->control, t);
+    return ends;
+}
+
+static void wait_for_disk(struct peer *p, struct turn *t, const struct event *event,
+                          struct effects *ret)
+{
+    if (event->kind == EVENT_STORED)
+        stored(p, t, event->token, ret);
+    else if (event->kind == EVENT_STORE_FAILED)
+        store_failed(p, t, event->token);
+    else if (event->kind == EVENT_BACKED_UP && p->backing_up && event->backed_up.number == 0)
+        begin_anew(p, t, event->backed_up.why);
+}
+
+int peer_step(struct peer *p, const struct event *event, struct effects *ret)
+{
+    assert(p->started || event->kind == EVENT_START);
+    p->about.steps++;
+    effects_reset(&p->step);
+    if (event->kind == EVENT_START)
+        peer_start(p, event);
+    struct turn t = peer_turn(p, event);
+    bool ends = false;
+    state_clock(p->state, event->wall_us, event->now_us);
+    if (p->resets)
+        wait_for_disk(p, &t, event, ret);
+    else
+        ends = live(p, &t, event, ret);
+    bool flush = ends || p->resets || event->kind != EVENT_FRAME || !event->frame.more;
+    if (flush && !p->resets)
+        control_tell(p->control, &t);
+    pacing_see_effects(&p->pacing, &p->step, state_token(p->state));
+    if (ends || p->resets)
+        pacing_hurry(&p->pacing);
+    if (flush)
+        push_and_store(p, &t);
+    if (ends)
+        effects_add(&p->step, &(struct effect){.kind = EFFECT_EXIT});
+    outbox_pass(p->outbox, &p->step, ret);
+    p->about.outbox_count = outbox_count(p->outbox);
+    p->about.outbox_dropped = outbox_dropped(p->outbox);
+    p->state_at_us = state_at(p, event);
+    return 0;
+}
+
+kith_time peer_deadline(const struct peer *p)
+{
+    if (!p->started || p->backing_up)
+        return KITH_NEVER;
+    if (p->resets)
+        return store_watch_deadline(&p->disk);
+    kith_time at = gossip_deadline(p->gossip);
+    at = kith_time_min(at, sync_deadline(p->sync));
+    at = kith_time_min(at, restore_deadline(p->restore));
+    at = kith_time_min(at, control_deadline(p->control));
+    at = kith_time_min(at, end_deadline(&p->end));
+    at = kith_time_min(at, store_watch_deadline(&p->disk));
+    at = kith_time_min(at, pacing_deadline(&p->pacing));
+    return kith_time_min(at, p->state_at_us);
+}

@@ -1,0 +1,59 @@
+#include "core/peer/store_watch.h"
+
+#include "core/auth/authority.h"
+#include "core/state/state.h"
+
+void store_watch_stored(struct store_watch *w, struct turn *t)
+{
+    if (w->refusing)
+        effect_log(t->out, LOG_INFO_, "the disk accepts writes again");
+    w->refusing = false;
+    w->still = 0;
+}
+
+void store_watch_failed(struct store_watch *w, struct turn *t)
+{
+    if (!w->refusing)
+        effect_log(t->out, LOG_ERROR_,
+                   "the disk refuses writes: nothing new is acknowledged until it accepts them");
+    w->refusing = true;
+    w->after_us = t->now_us + STORE_WATCH_RETRY;
+    w->waits = true;
+}
+
+/* Counts samples, not time: after a pause of the whole process the disk's answer is there, but not told yet. */
+void store_watch_sample(struct store_watch *w, struct turn *t)
+{
+    w->still = state_behind(t->state) > 0 ? w->still + 1 : 0;
+    if (w->still < STORE_WATCH_STILL || w->refusing)
+        return;
+    effect_log(t->out, LOG_ERROR_,
+               "the disk has written nothing for %d s: nothing new is acknowledged until it does",
+               STORE_WATCH_STILL);
+    w->refusing = true;
+}
+
+bool store_watch_takes(struct store_watch *w, const struct turn *t)
+{
+    w->waits = t->now_us < w->after_us;
+    return !w->waits && state_behind(t->state) <= STORE_WATCH_BEHIND_MAX;
+}
+
+kith_time store_watch_deadline(const struct store_watch *w)
+{
+    return w->waits ? w->after_us : KITH_NEVER;
+}
+
+bool store_watch_refuses(const struct store_watch *w, struct turn *t, const struct incoming *in)
+{
+    enum authority_verb verb = authority_verb_of(in->envelope->kind);
+
+    if (!w->refusing || in->route == 0 ||
+        (verb != AUTHORITY_APPLY && verb != AUTHORITY_CHANGE && verb != AUTHORITY_REGISTER &&
+         verb != AUTHORITY_KEYS && verb != AUTHORITY_FORGET))
+        return false;
+    turn_fail(
+        t, in, FAIL_CODE_NOT_READY,
+        "this host's disk accepts no writes (it may be full or hung): fix it, or use another host");
+    return true;
+}

@@ -1,0 +1,116 @@
+#include "core/pki/mesh_authority.h"
+
+#include "core/pki/armor.h"
+#include "lib/base/arena.h"
+
+#include <string.h>
+
+#define KEY_CONTEXT   "kith mesh authority key"
+#define VOUCH_CONTEXT "kith mesh authority"
+
+struct ulid_text mesh_label(const struct ulid *id)
+{
+    struct ulid_text ret = ulid_text(id);
+
+    for (char *c = ret.s; *c; c++)
+        *c = (char)(*c | 0x20); /* digits have this bit in both cases */
+    return ret;
+}
+
+struct mesh_domain mesh_domain(const struct ulid *node)
+{
+    struct ulid_text label = mesh_label(node);
+    struct mesh_domain ret;
+
+    memcpy(ret.s, label.s, ULID_TEXT_LEN);
+    memcpy(ret.s + ULID_TEXT_LEN, MESH_DOMAIN, sizeof(MESH_DOMAIN));
+    return ret;
+}
+
+void mesh_authority_open(struct mesh_authority *ret, const struct ulid *node,
+                         const struct key32 *seed)
+{
+    ret->node = *node;
+    ret->seed = *seed;
+    keys_sign_pair(&ret->pair, seed);
+}
+
+void mesh_authority_derive(struct mesh_authority *ret, const struct ulid *node,
+                           const struct key32 *node_seed)
+{
+    struct key32 seed;
+
+    keys_mac(&seed, bytes_of(node_seed->b, sizeof(node_seed->b)), KEY_CONTEXT, ulid_bytes(node));
+    mesh_authority_open(ret, node, &seed);
+    keys_wipe(&seed, sizeof(seed));
+}
+
+/* It is the same at any time: whether the node is trusted is decided by who is a member, not by a date. */
+static void body(struct buf *out, const struct ulid *node, const struct key32 *key)
+{
+    struct mesh_domain domain = mesh_domain(node);
+    struct bytes name = bytes_of(domain.s, ULID_TEXT_LEN);
+
+    x509_body(out, &(struct x509){.issuer = name,
+                                  .subject = name,
+                                  .issuer_key = key,
+                                  .key = key,
+                                  .until_s = X509_ALWAYS,
+                                  .domain = bytes_str(domain.s)});
+}
+
+static void statement(struct buf *out, const struct ulid *node, const struct ulid *cluster,
+                      const struct key32 *key)
+{
+    buf_append(out, cluster->b, sizeof(cluster->b));
+    buf_append(out, node->b, sizeof(node->b));
+    buf_append(out, key->b, sizeof(key->b));
+}
+
+void mesh_authority_tell(struct mesh_authority_row *ret, const struct mesh_authority *authority,
+                         const struct ulid *cluster, const struct sign_pair *identity,
+                         struct arena *mem)
+{
+    uint8_t own[KEYS_SIGNATURE_BYTES], vouched[KEYS_SIGNATURE_BYTES];
+    const struct key32 *key = &authority->pair.public_key;
+    struct buf text = {0};
+
+    body(&text, &authority->node, key);
+    keys_sign_plain(own, buf_bytes(&text), &authority->pair);
+    buf_reset(&text);
+    statement(&text, &authority->node, cluster, key);
+    keys_sign(vouched, VOUCH_CONTEXT, buf_bytes(&text), identity);
+    buf_deinit(&text);
+    *ret = (struct mesh_authority_row){
+        .key = *key,
+        .signature = arena_bytes(mem, bytes_of(own, sizeof(own))),
+        .vouched = arena_bytes(mem, bytes_of(vouched, sizeof(vouched))),
+    };
+}
+
+bool mesh_authority_check(const struct mesh_authority_row *row, const struct ulid *node,
+                          const struct ulid *cluster, const struct key32 *identity)
+{
+    struct buf text = {0};
+
+    statement(&text, node, cluster, &row->key);
+    bool good = keys_verify(row->vouched, VOUCH_CONTEXT, buf_bytes(&text), identity);
+
+    buf_reset(&text);
+    body(&text, node, &row->key);
+    good = good && keys_verify_plain(row->signature, buf_bytes(&text), &row->key);
+    buf_deinit(&text);
+    return good;
+}
+
+void mesh_authority_certificate(struct buf *out, const struct mesh_authority_row *row,
+                                const struct ulid *node)
+{
+    struct buf text = {0}, whole = {0};
+
+    body(&text, node, &row->key);
+    x509_certificate(&whole, buf_bytes(&text), row->signature.data);
+    armor_write(out, X509_LABEL, buf_bytes(&whole));
+    buf_deinit(&text);
+    buf_deinit(&whole);
+}

@@ -1,0 +1,84 @@
+#include "core/pki/mesh_identity.h"
+
+#include "core/pki/armor.h"
+#include "lib/calendar/civil.h"
+
+#include <string.h>
+
+#define KEY_CONTEXT "kith mesh identity key"
+
+void mesh_identity_name(struct buf *out, const struct mesh_identity *who, const struct ulid *node)
+{
+    if (!who->service.len) {
+        buf_str(out, mesh_domain(node).s);
+        return;
+    }
+    buf_printf(out, "%s." BYTES_FMT ".%s", mesh_label(&who->instance).s, BYTES_ARG(who->service),
+               mesh_domain(node).s);
+}
+
+/* When the one of this time was due, in steps of half a life. */
+static int64_t due(const struct mesh_identity *who, int64_t now_s, int64_t step_s)
+{
+    uint64_t random;
+
+    memcpy(&random, who->instance.b + 8, sizeof(random));
+    int64_t shift = (int64_t)(random % (uint64_t)step_s);
+
+    return civil_floor(now_s - shift, step_s) * step_s + shift;
+}
+
+static void seal(struct buf *out, const struct x509 *c, const struct key32 *seed,
+                 const struct mesh_authority *authority)
+{
+    uint8_t signature[KEYS_SIGNATURE_BYTES];
+    struct buf body = {0}, whole = {0}, secret = {0};
+
+    x509_secret(&secret, seed);
+    armor_write(out, X509_KEY_LABEL, buf_bytes(&secret));
+    keys_wipe(secret.data, secret.len);
+    x509_body(&body, c);
+    keys_sign_plain(signature, buf_bytes(&body), &authority->pair);
+    x509_certificate(&whole, buf_bytes(&body), signature);
+    armor_write(out, X509_LABEL, buf_bytes(&whole));
+    buf_deinit(&body);
+    buf_deinit(&whole);
+    buf_deinit(&secret);
+}
+
+int64_t mesh_identity_issue(struct buf *out, const struct mesh_identity *who,
+                            const struct mesh_authority *authority, int64_t now_s)
+{
+    int64_t life_s = who->life_s ? who->life_s : MESH_IDENTITY_LIFE_S, step_s = life_s / 2;
+    int64_t from_s = due(who, now_s, step_s);
+    struct mesh_domain domain = mesh_domain(&authority->node);
+    struct bytes node = bytes_of(domain.s, ULID_TEXT_LEN);
+    struct buf dns = {0}, uri = {0}, about = {0};
+    struct key32 seed;
+    struct sign_pair pair;
+
+    mesh_identity_name(&dns, who, &authority->node);
+    buf_printf(&uri, "spiffe://%s/", domain.s);
+    if (who->service.len)
+        buf_printf(&uri, BYTES_FMT "/%s", BYTES_ARG(who->service), mesh_label(&who->instance).s);
+    buf_printf(&about, "%lld " BYTES_FMT, (long long)from_s, BYTES_ARG(buf_bytes(&dns)));
+    keys_mac(&seed, bytes_of(authority->seed.b, sizeof(authority->seed.b)), KEY_CONTEXT,
+             buf_bytes(&about));
+    keys_sign_pair(&pair, &seed);
+    seal(out,
+         &(struct x509){.issuer = node,
+                        .subject = who->service.len ? who->service : node,
+                        .issuer_key = &authority->pair.public_key,
+                        .key = &pair.public_key,
+                        .from_s = from_s - MESH_IDENTITY_EARLY_S,
+                        .until_s = from_s + life_s,
+                        .dns = buf_bytes(&dns),
+                        .uri = buf_bytes(&uri)},
+         &seed, authority);
+    keys_wipe(&seed, sizeof(seed));
+    keys_wipe(&pair, sizeof(pair));
+    buf_deinit(&dns);
+    buf_deinit(&uri);
+    buf_deinit(&about);
+    return from_s + step_s;
+}

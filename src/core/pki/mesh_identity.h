@@ -1,0 +1,35 @@
+#ifndef KITH_TRUST_MESH_IDENTITY_H
+#define KITH_TRUST_MESH_IDENTITY_H
+/*
+ * An instance's identity in the mesh: a certificate that its host issues, and its key.
+ *
+ *   DNS  INSTANCE.SERVICE.NODE.mesh.kith   (ids in lower case), also with the prefix CALLER., which names the caller
+ *   URI  spiffe://NODE.mesh.kith/SERVICE/INSTANCE
+ *   CN   SERVICE
+ *
+ * Without a service it is the host's own identity, for calls to other hosts: NODE.mesh.kith, spiffe://NODE.mesh.kith/,
+ * CN NODE.
+ *
+ * The certificate is short-lived, and is derived only from the CA's key, the names and the time. Nothing is random or
+ * stored, so it is the same after a restart. It is replaced after half of its lifetime, so the one in use is always
+ * valid for at least that long. The moment differs by instance, so that not all are renewed at the same time.
+ */
+#include "core/pki/mesh_authority.h"
+
+#define MESH_IDENTITY_LIFE_S  (24 * 3600)
+#define MESH_IDENTITY_EARLY_S 3600 /* valid before it is made: others' clocks may be behind */
+
+struct mesh_identity {
+    struct bytes service; /* empty: the host */
+    struct ulid instance;
+    uint32_t life_s; /* 0: MESH_IDENTITY_LIFE_S; at least 2 */
+};
+
+/* Its DNS name, appended. */
+void mesh_identity_name(struct buf *out, const struct mesh_identity *who, const struct ulid *node);
+
+/* Appends the secret key and the certificate of this time, as PEM, and says until when that is the one to use. */
+int64_t mesh_identity_issue(struct buf *out, const struct mesh_identity *who,
+                            const struct mesh_authority *authority, int64_t now_s);
+
+#endif

@@ -1,0 +1,25 @@
+#ifndef KITH_TRUST_SIGNED_NOTE_H
+#define KITH_TRUST_SIGNED_NOTE_H
+/*
+ * A text with one Ed25519 signature, in a format that third-party tools can read. Source: c2sp.org/signed-note.
+ *
+ *     lines of text
+ *
+ *     — NAME base64(key id, signature)
+ */
+#include "core/pki/keys.h"
+#include "lib/base/buf.h"
+
+/* Appends the note. `text` ends with a newline; `name` has no blank and no plus. */
+void signed_note_write(struct buf *out, struct bytes text, struct bytes name,
+                       const struct sign_pair *pair);
+/* Whether it is exactly one note, signed by this key of this name. */
+bool signed_note_verify(struct bytes note, struct bytes name, const struct key32 *key);
+/* Takes the first of several notes off *rest. False: there is no whole one. */
+bool signed_note_next(struct bytes *rest, struct bytes *ret);
+
+/* NAME+ID+KEY, as verifiers are given a key. */
+void signed_note_print_key(struct buf *out, struct bytes name, const struct key32 *key);
+bool signed_note_read_key(struct key32 *ret, struct bytes text, struct bytes name);
+
+#endif

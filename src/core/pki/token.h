@@ -1,0 +1,68 @@
+#ifndef KITH_TRUST_TOKEN_H
+#define KITH_TRUST_TOKEN_H
+/*
+ * Join tokens: what the operator gives to a new host, a person or an application.
+ *
+ * A token carries a grant, signed by the cluster's issuer key, which names the cluster, the kind, the roles and the
+ * expiry. It also carries a secret key made for this token only, with which the recipient signs its own certificate
+ * (certificate.h), the ring's CURVE public key, and seeds to connect to. A founder's token also carries the ring's
+ * secret key, so its recipient needs no host to admit it. A token is a secret: anyone who holds it can use its grant
+ * until it expires.
+ *
+ * struct token, struct grant and their codecs are generated from proto/trust.toml.
+ */
+#include "core/pki/rotation.h"
+#include "core/wire/gen/trust.h"
+
+#define TOKEN_LABEL           "KITH TOKEN"
+#define TOKEN_GRANT_CONTEXT   "kith grant"
+#define TOKEN_ENDORSE_CONTEXT "kith endorsement"
+
+enum token_problem {
+    TOKEN_TEXT = 1,  /* no BEGIN and END line of a token, or no base64 between them */
+    TOKEN_MALFORMED, /* not a token, a field is missing or out of bounds */
+    TOKEN_KEY,       /* the secret in it does not belong to the grant's key */
+    TOKEN_SIGNATURE, /* the grant was not signed by the issuer it names: altered, or damaged */
+    TOKEN_KIND,      /* grants something other than node, operator or client */
+    TOKEN_EXPIRED,   /* no longer valid by the clock given */
+};
+
+/* For people: what is wrong and what to do. "?" for a number that is none. */
+const char *token_problem_text(int problem);
+
+struct token_request {
+    const struct sign_pair *issuer;
+    struct ulid id; /* of the grant: fresh */
+    struct ulid cluster;
+    struct key32 seed; /* of the token's own key: 32 fresh random bytes */
+    enum principal_kind kind;
+    const struct bytes *roles;
+    uint32_t roles_n;
+    int64_t issued_ms, expires_ms;
+    struct key32 ring_public;
+    struct key32 ring_secret; /* a founder's; else zero */
+    const struct bytes *seeds;
+    uint32_t seeds_n;
+    /* After a rotation: `issuer` and `ring_secret` are the first ones, and `ring_public` is the latest. */
+    struct rotations rotations;
+    const struct sign_pair *latest_issuer;
+    struct key32 latest_ring_secret;
+};
+
+/* Appends the encoded token. The request is the operator's own: its bounds are asserted. */
+void token_make(struct buf *out, const struct token_request *request);
+
+/* The text form of an encoded token, and back: 0, or TOKEN_TEXT and *ret is as before. */
+void token_to_text(struct buf *out, struct bytes encoded);
+int token_from_text(struct buf *ret, struct bytes text);
+
+/*
+ * Decodes and checks a token: whole, signed by the issuer it names, a kind one can become, not
+ * expired at wall_ms. Which issuer is the right one only whoever knows the cluster can say; a joiner
+ * trusts its own token. *ret_grant and *ret point into `encoded` and `mem`; on a problem both are
+ * zeroed.
+ */
+int token_open(struct token *ret, struct grant *ret_grant, struct bytes encoded, int64_t wall_ms,
+               struct arena *mem);
+
+#endif

@@ -1,0 +1,334 @@
+/*
+ * DER says the length of a thing before the thing, so a thing is written first, and its length is put before it when it
+ * is closed.
+ */
+#include "core/pki/x509.h"
+
+#include "lib/calendar/civil.h"
+
+#include <assert.h>
+#include <string.h>
+
+enum tag {
+    INTEGER = 0x02,
+    BIT_STRING = 0x03,
+    OCTET_STRING = 0x04,
+    OID = 0x06,
+    UTF8_STRING = 0x0c,
+    UTC_TIME = 0x17,
+    GENERALIZED_TIME = 0x18,
+    SEQUENCE = 0x30,
+    SET = 0x31,
+    /* by their place in what holds them */
+    PLACE = 0x80,       /* of a simple type */
+    PLACE_HOLDS = 0xa0, /* of one that holds others */
+};
+
+/* GeneralName */
+enum { NAME_DNS = 2, NAME_URI = 6, NAME_ADDRESS = 7 };
+
+#define KEY_ID_BYTES 20
+
+/* ---- DER ---- */
+
+static size_t begin(struct buf *out, int tag)
+{
+    buf_byte(out, (uint8_t)tag);
+    return out->len;
+}
+
+static void end(struct buf *out, size_t from)
+{
+    size_t len = out->len - from;
+    uint8_t head[3];
+    size_t n = 0;
+
+    assert(len <= UINT16_MAX);
+    if (len > UINT8_MAX)
+        head[n++] = 0x82;
+    else if (len > 0x7f)
+        head[n++] = 0x81;
+    if (len > UINT8_MAX)
+        head[n++] = (uint8_t)(len >> 8);
+    head[n++] = (uint8_t)len;
+    buf_append(out, head, n); /* makes room */
+    memmove(out->data + from + n, out->data + from, len);
+    memcpy(out->data + from, head, n);
+}
+
+static void put(struct buf *out, int tag, const void *data, size_t len)
+{
+    size_t at = begin(out, tag);
+
+    buf_append(out, data, len);
+    end(out, at);
+}
+
+static void put_bits(struct buf *out, const void *data, size_t len)
+{
+    size_t at = begin(out, BIT_STRING);
+
+    buf_byte(out, 0); /* bits of the last byte that do not count */
+    buf_append(out, data, len);
+    end(out, at);
+}
+
+static void put_number(struct buf *out, uint8_t number)
+{
+    assert(number < 0x80);
+    put(out, INTEGER, &number, 1);
+}
+
+/* ---- what certificates are made of ---- */
+
+static void algorithm(struct buf *out)
+{
+    static const uint8_t ed25519[] = {0x2b, 101, 112}; /* 1.3.101.112 */
+    size_t at = begin(out, SEQUENCE);
+
+    put(out, OID, ed25519, sizeof(ed25519));
+    end(out, at);
+}
+
+static void name(struct buf *out, struct bytes common)
+{
+    static const uint8_t common_name[] = {0x55, 4, 3}; /* 2.5.4.3 */
+    size_t all = begin(out, SEQUENCE), set = begin(out, SET), pair = begin(out, SEQUENCE);
+
+    assert(common.len > 0 && common.len <= X509_NAME_MAX);
+    put(out, OID, common_name, sizeof(common_name));
+    put(out, UTF8_STRING, common.data, common.len);
+    end(out, pair);
+    end(out, set);
+    end(out, all);
+}
+
+/* UTCTime up to 2049, and GeneralizedTime from then on, as RFC 5280 has it. */
+static void moment(struct buf *out, int64_t at_s)
+{
+    int64_t days = civil_floor(at_s, CIVIL_DAY);
+    struct civil date = civil_of(days);
+    int second = (int)(at_s - days * CIVIL_DAY);
+
+    if (at_s == X509_ALWAYS) {
+        date = (struct civil){.year = 9999, .month = 12, .day = 31};
+        second = CIVIL_DAY - 1;
+    }
+    assert(date.year >= 1950 && date.year <= 9999);
+    size_t at = begin(out, date.year < 2050 ? UTC_TIME : GENERALIZED_TIME);
+
+    if (date.year < 2050)
+        buf_printf(out, "%02d", (int)(date.year % 100));
+    else
+        buf_printf(out, "%04d", (int)date.year);
+    buf_printf(out, "%02u%02u%02d%02d%02dZ", date.month, date.day, second / 3600, second / 60 % 60,
+               second % 60);
+    end(out, at);
+}
+
+static void key_id(uint8_t ret[KEY_ID_BYTES], const struct key32 *key)
+{
+    struct key32 hash;
+
+    keys_mac(&hash, /* secret= */ (struct bytes){0}, "kith x509 key",
+             bytes_of(key->b, sizeof(key->b)));
+    memcpy(ret, hash.b, KEY_ID_BYTES);
+}
+
+/* Of a key and a beginning there is one certificate, so its number comes from them. */
+static void serial(struct buf *out, const struct x509 *c)
+{
+    struct key32 hash;
+
+    keys_mac(&hash, bytes_of(c->key->b, sizeof(c->key->b)), "kith x509 serial",
+             bytes_of(&c->from_s, sizeof(c->from_s)));
+    hash.b[0] = (hash.b[0] & 0x3f) | 0x40; /* positive, and no zero before it */
+    put(out, INTEGER, hash.b, 16);
+}
+
+/* ---- extensions ---- */
+
+struct extension {
+    size_t all, value;
+};
+
+static struct extension extend(struct buf *out, uint8_t which, bool critical)
+{
+    const uint8_t id[] = {0x55, 29, which}; /* 2.5.29 */
+    struct extension e = {.all = begin(out, SEQUENCE)};
+
+    put(out, OID, id, sizeof(id));
+    if (critical)
+        buf_append(out, "\x01\x01\xff", 3); /* BOOLEAN true */
+    e.value = begin(out, OCTET_STRING);
+    return e;
+}
+
+static void extended(struct buf *out, struct extension e)
+{
+    end(out, e.value);
+    end(out, e.all);
+}
+
+static void key_ids(struct buf *out, const struct x509 *c)
+{
+    uint8_t id[KEY_ID_BYTES];
+    struct extension own = extend(out, 14, /* critical= */ false);
+
+    key_id(id, c->key);
+    put(out, OCTET_STRING, id, sizeof(id));
+    extended(out, own);
+    if (keys_equal(c->key, c->issuer_key))
+        return;
+
+    struct extension issuer = extend(out, 35, /* critical= */ false);
+    size_t at = begin(out, SEQUENCE);
+
+    key_id(id, c->issuer_key);
+    put(out, PLACE | 0, id, sizeof(id));
+    end(out, at);
+    extended(out, issuer);
+}
+
+static void key_usage(struct buf *out, uint8_t bit)
+{
+    struct extension e = extend(out, 15, /* critical= */ true);
+    const uint8_t bits[] = {(uint8_t)(7 - bit), (uint8_t)(0x80 >> bit)};
+
+    put(out, BIT_STRING, bits, sizeof(bits));
+    extended(out, e);
+}
+
+static void subtree(struct buf *out, int kind, const void *data, size_t len)
+{
+    size_t at = begin(out, SEQUENCE);
+
+    put(out, PLACE | kind, data, len);
+    end(out, at);
+}
+
+/* Addresses too: a program that connects by address looks for that in the certificate. */
+static void constraints(struct buf *out, struct bytes domain)
+{
+    static const uint8_t everywhere[32]; /* an address and its mask */
+    struct extension e = extend(out, 30, /* critical= */ true);
+    size_t all = begin(out, SEQUENCE), permitted = begin(out, PLACE_HOLDS | 0);
+
+    subtree(out, NAME_DNS, domain.data, domain.len);
+    subtree(out, NAME_URI, domain.data, domain.len);
+    end(out, permitted);
+    size_t excluded = begin(out, PLACE_HOLDS | 1);
+
+    subtree(out, NAME_ADDRESS, everywhere, 8);
+    subtree(out, NAME_ADDRESS, everywhere, 32);
+    end(out, excluded);
+    end(out, all);
+    extended(out, e);
+}
+
+static void authority(struct buf *out, const struct x509 *c)
+{
+    struct extension e = extend(out, 19, /* critical= */ true);
+    size_t at = begin(out, SEQUENCE);
+
+    buf_append(out, "\x01\x01\xff", 3); /* it is one */
+    put_number(out, 0);                 /* and none is below it */
+    end(out, at);
+    extended(out, e);
+    key_usage(out, /* keyCertSign */ 5);
+    if (!c->anything)
+        constraints(out, c->domain);
+}
+
+static void end_entity(struct buf *out, const struct x509 *c)
+{
+    static const uint8_t server[] = {0x2b, 6, 1, 5, 5, 7, 3, 1},
+                         client[] = {0x2b, 6, 1, 5, 5, 7, 3, 2};
+    struct extension usage, names;
+
+    key_usage(out, /* digitalSignature */ 0);
+    usage = extend(out, 37, /* critical= */ false);
+    size_t at = begin(out, SEQUENCE);
+
+    put(out, OID, server, sizeof(server));
+    put(out, OID, client, sizeof(client));
+    end(out, at);
+    extended(out, usage);
+    names = extend(out, 17, /* critical= */ false);
+    at = begin(out, SEQUENCE);
+    put(out, PLACE | NAME_DNS, c->dns.data, c->dns.len);
+    size_t below = begin(out, PLACE | NAME_DNS);
+
+    buf_printf(out, "*." BYTES_FMT, BYTES_ARG(c->dns));
+    end(out, below);
+    for (uint32_t k = 0; k < c->names_n; k++)
+        put(out, PLACE | NAME_DNS, c->names[k].data, c->names[k].len);
+    put(out, PLACE | NAME_URI, c->uri.data, c->uri.len);
+    if (c->address.len)
+        put(out, PLACE | NAME_ADDRESS, c->address.data, c->address.len);
+    end(out, at);
+    extended(out, names);
+}
+
+/* ---- the whole ---- */
+
+static void public_key(struct buf *out, const struct key32 *key)
+{
+    size_t at = begin(out, SEQUENCE);
+
+    algorithm(out);
+    put_bits(out, key->b, sizeof(key->b));
+    end(out, at);
+}
+
+void x509_body(struct buf *out, const struct x509 *c)
+{
+    size_t all = begin(out, SEQUENCE), version = begin(out, PLACE_HOLDS | 0);
+
+    put_number(out, 2); /* version 3 */
+    end(out, version);
+    serial(out, c);
+    algorithm(out);
+    name(out, c->issuer);
+    size_t validity = begin(out, SEQUENCE);
+
+    moment(out, c->from_s);
+    moment(out, c->until_s);
+    end(out, validity);
+    name(out, c->subject);
+    public_key(out, c->key);
+    size_t tagged = begin(out, PLACE_HOLDS | 3), extensions = begin(out, SEQUENCE);
+
+    key_ids(out, c);
+    if (c->domain.len > 0)
+        authority(out, c);
+    else
+        end_entity(out, c);
+    end(out, extensions);
+    end(out, tagged);
+    end(out, all);
+}
+
+void x509_certificate(struct buf *out, struct bytes body,
+                      const uint8_t signature[KEYS_SIGNATURE_BYTES])
+{
+    size_t all = begin(out, SEQUENCE);
+
+    buf_append(out, body.data, body.len);
+    algorithm(out);
+    put_bits(out, signature, KEYS_SIGNATURE_BYTES);
+    end(out, all);
+}
+
+void x509_secret(struct buf *out, const struct key32 *seed)
+{
+    size_t all = begin(out, SEQUENCE);
+
+    put_number(out, 0); /* version */
+    algorithm(out);
+    size_t inner = begin(out, OCTET_STRING);
+
+    put(out, OCTET_STRING, seed->b, sizeof(seed->b));
+    end(out, inner);
+    end(out, all);
+}

@@ -1,0 +1,14 @@
+#ifndef KITH_STATE_HASH_H
+#define KITH_STATE_HASH_H
+/*
+ * The cluster's one hash function: SipHash-2-4 (Aumasson and Bernstein, 2012) with a fixed, public key, so that every
+ * peer computes the same digests, rings and rankings. It distributes evenly and detects accidental differences. It
+ * gives no protection against an attacker who chooses the bytes.
+ */
+#include "lib/base/bytes.h"
+
+uint64_t hash64(struct bytes b);
+/* Of two values in this order; (ab, c) and (a, bc) differ. For rankings: (service, node). */
+uint64_t hash64_pair(struct bytes a, struct bytes b);
+
+#endif

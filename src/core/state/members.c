@@ -1,0 +1,590 @@
+/*
+ * One struct per node, made of what its member row and its verdict say. The row's content is held on to,
+ * and what is decoded from it stays with it, so that all who share the content share that as well.
+ */
+#include "core/state/members.h"
+
+#include "core/state/content.h"
+#include "lib/base/mem.h"
+#include "lib/base/ulid_index.h"
+
+#include <assert.h>
+#include <string.h>
+
+#define CHUNK_NODES 32u
+#define NO_NODE     UINT32_MAX
+
+/* One block: the lists of the row follow it, so that nothing of it lies in the scratch memory. */
+struct decoded {
+    struct member_row row; /* first: the row of a member is a struct decoded */
+    struct content *content;
+    struct member_addr addrs[];
+};
+
+/* Nodes are numbered as they arrive and never removed, so a number takes the place of a pointer. */
+struct node {
+    struct member member;     /* first: a struct member of this module is a node */
+    uint32_t next;            /* in the order of ids */
+    uint32_t alive_slot : 31; /* place in the list of the living, plus one; 0: not in it */
+    /* Its row is the last run's: it may have ended meanwhile, and said so. */
+    uint32_t remembered : 1;
+};
+
+/* A simulation of 10,000 peers has 100 million of these. */
+_Static_assert(sizeof(struct node) <= 56, "what a peer keeps of its own for each member is small");
+
+/* What the verdict about a member says. Most members have none. */
+struct accusation {
+    struct ulid id; /* first, for the index */
+    uint64_t incarnation, stamp;
+    kith_time doubt_us; /* it came late, and does not count before; wall clock. 0: it counts */
+    bool holds;         /* it is neither deleted nor withdrawn */
+    bool permanent;     /* it forgets the member */
+};
+
+struct members {
+    struct node **chunks;
+    uint32_t *by_id; /* the numbers of all nodes */
+    uint32_t *alive; /* for drawing one; in no order that means anything */
+    size_t room;     /* of both lists */
+    size_t count, alive_n, dead;
+    struct ulid_index nodes, accusations;
+    kith_time due_us; /* nobody's time is over before, as members_overdue() means it; wall clock */
+    kith_time start_us;     /* when the last run's rows had been read; wall clock */
+    struct content *former; /* what the last ret_before points to */
+    struct arena scratch;
+};
+
+static struct node *node_at(const struct members *m, uint32_t number)
+{
+    return number == NO_NODE ? NULL : &m->chunks[number / CHUNK_NODES][number % CHUNK_NODES];
+}
+
+static struct node *first_node(const struct members *m)
+{
+    return m->count ? node_at(m, m->by_id[0]) : NULL;
+}
+
+/* The place of an id in by_id, or where it would be inserted. */
+static size_t rank_of(const struct members *m, const struct ulid *id)
+{
+    size_t low = 0, high = m->count;
+
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+
+        if (ulid_compare(&node_at(m, m->by_id[middle])->member.id, id) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+static struct accusation *find_accusation(const struct members *m, const struct node *n)
+{
+    return (struct accusation *)(uintptr_t)ulid_index_find(&m->accusations, &n->member.id);
+}
+
+/* The content that its row is decoded from, and that it holds a reference to. NULL: it has no row. */
+static struct content *content_held(const struct node *n)
+{
+    return n->member.row ? ((const struct decoded *)n->member.row)->content : NULL;
+}
+
+struct members *members_new(void)
+{
+    struct members *m = mem_alloc(sizeof(*m));
+
+    m->due_us = KITH_NEVER;
+    return m;
+}
+
+void members_free(struct members *m)
+{
+    if (!m)
+        return;
+    for (struct node *n = first_node(m); n; n = node_at(m, n->next)) {
+        struct accusation *a = find_accusation(m, n);
+
+        if (a)
+            ulid_index_remove(&m->accusations, &a->id);
+        mem_free(a);
+        content_release(content_held(n));
+    }
+    for (size_t i = 0; i * CHUNK_NODES < m->count; i++)
+        mem_free(m->chunks[i]);
+    mem_free(m->chunks);
+    mem_free(m->by_id);
+    mem_free(m->alive);
+    ulid_index_deinit(&m->nodes);
+    ulid_index_deinit(&m->accusations);
+    content_release(m->former);
+    arena_deinit(&m->scratch);
+    mem_free(m);
+}
+
+/* ---- what the rows say ---- */
+
+/* Leaves out those of a role that this version does not know. Returns how many are left. */
+static uint32_t known_addrs(struct member_addr *addrs, uint32_t n)
+{
+    struct wire_error err;
+    uint32_t known = 0;
+
+    for (uint32_t i = 0; i < n; i++) {
+        if (wire_check(&member_addr_struct, &addrs[i], &err) == 0)
+            addrs[known++] = addrs[i];
+    }
+    return known;
+}
+
+/* Copies a list to where the row's block goes on. */
+static void *take_along(uint8_t **at, const void *list, size_t bytes)
+{
+    void *copy = *at;
+
+    if (bytes > 0)
+        memcpy(copy, list, bytes);
+    *at += bytes;
+    return copy;
+}
+
+/* What the row's content says, decoded by the first to ask. NULL: it is deleted. */
+static const struct member_row *decode(struct members *m, const struct row *row)
+{
+    struct content *content = content_of(row);
+    struct member_row r;
+    struct wire_error err;
+
+    if (row->flags & ROW_TOMBSTONE)
+        return NULL;
+    struct decoded *made = content_made(content);
+    if (made)
+        return &made->row;
+    arena_reset(&m->scratch);
+    int res = wire_decode_later(&r, &member_row_struct, row->value, &m->scratch, &err);
+    assert(res == 0); /* checked before the state took it in */
+    (void)res;
+    size_t addrs_bytes = r.addrs_n * sizeof(*r.addrs), tags_bytes = r.tags_n * sizeof(*r.tags);
+    size_t models_bytes = r.capacity.models_n * sizeof(*r.capacity.models);
+    struct decoded *d = mem_alloc(sizeof(*d) + addrs_bytes + tags_bytes + models_bytes);
+    uint8_t *at = (uint8_t *)d->addrs;
+
+    d->row = r;
+    d->content = content;
+    d->row.addrs = take_along(&at, r.addrs, addrs_bytes);
+    d->row.addrs_n = known_addrs(d->addrs, r.addrs_n);
+    d->row.tags = take_along(&at, r.tags, tags_bytes);
+    d->row.capacity.models = take_along(&at, r.capacity.models, models_bytes);
+    d->row.claims.models = NULL; /* claims are of amounts alone */
+    d->row.claims.models_n = 0;
+    content_keep(content, d);
+    return &d->row;
+}
+
+static bool same_addresses(const struct member_row *a, const struct member_row *b)
+{
+    if (a->addrs_n != b->addrs_n)
+        return false;
+    for (uint32_t i = 0; i < a->addrs_n; i++)
+        if (a->addrs[i].role != b->addrs[i].role || !bytes_equal(a->addrs[i].uri, b->addrs[i].uri))
+            return false;
+    return true;
+}
+
+static void take_member_row(struct members *m, struct node *n, const struct row *row)
+{
+    const struct member_row *before = n->member.row; /* stays as long as m->former */
+
+    m->former = content_held(n);
+    n->member.row = decode(m, row);
+    if (n->member.row)
+        (void)content_reference(content_of(row));
+    n->member.incarnation = n->member.row ? row->version.major : 0;
+    if (!before || !n->member.row || !same_addresses(before, n->member.row))
+        n->member.way = 0;
+}
+
+/* It is dead here, or has become alive since. */
+static bool was_away(const struct members *m, const struct ulid *id, kith_time since_us)
+{
+    const struct member *member = members_get(m, id);
+
+    return member && (member->state != MEMBER_STATE_ALIVE || member->changed_wall_us >= since_us);
+}
+
+/* Said long ago, by one that was away since, about one that was alive here all the while. */
+static bool is_doubtful(const struct members *m, const struct node *n, const struct row *row,
+                        const struct verdict_row *v, kith_time wall_us)
+{
+    kith_time said_us = v->at_ms * KITH_MS;
+
+    return !v->forgotten && n->member.state == MEMBER_STATE_ALIVE &&
+           said_us + MEMBERS_LATE < wall_us && n->member.changed_wall_us < said_us &&
+           was_away(m, &row->origin, said_us);
+}
+
+static void take_verdict(struct members *m, struct node *n, const struct row *row,
+                         kith_time wall_us)
+{
+    struct accusation *a = find_accusation(m, n);
+    struct verdict_row v = {0};
+    struct wire_error err;
+
+    if (!a) {
+        a = mem_alloc(sizeof(*a));
+        a->id = n->member.id;
+        ulid_index_add(&m->accusations, &a->id);
+    }
+    a->holds = (row->flags & ROW_TOMBSTONE) == 0;
+    if (a->holds) {
+        arena_reset(&m->scratch);
+        int r = verdict_row_decode(&v, row->value, &m->scratch, &err);
+        assert(r == 0);
+        (void)r;
+        a->holds = !v.withdrawn;
+    }
+    a->doubt_us = a->holds && is_doubtful(m, n, row, &v, wall_us) ? wall_us + MEMBERS_DOUBT : 0;
+    m->due_us = a->doubt_us ? kith_time_min(m->due_us, a->doubt_us) : m->due_us;
+    a->permanent = v.forgotten;
+    a->incarnation = row->version.major;
+    a->stamp = row->version.minor;
+}
+
+/* It is forgotten until it has begun again, whatever its incarnation. `a` may be NULL, here and below. */
+static bool is_forgotten(const struct member *m, const struct accusation *a)
+{
+    return a && a->holds && a->permanent && (!m->row || m->row->anew < a->stamp);
+}
+
+static bool stands(const struct member *m, const struct accusation *a, uint64_t incarnation)
+{
+    return is_forgotten(m, a) ||
+           (a && a->holds && a->doubt_us == 0 && a->incarnation >= incarnation);
+}
+
+static enum member_state derive(const struct member *m, const struct accusation *a)
+{
+    if (!m->row)
+        return a && a->holds ? MEMBER_STATE_DEAD : MEMBER_STATE_UNKNOWN;
+    if (m->row->left && !stands(m, a, m->incarnation + 1))
+        return MEMBER_STATE_LEFT; /* whoever said goodbye is not to be called dead for its silence */
+    return m->row->back_ms > 0 || stands(m, a, m->incarnation) ? MEMBER_STATE_DEAD
+                                                               : MEMBER_STATE_ALIVE;
+}
+
+/* ---- those that said that they come back ---- */
+
+static kith_time expected_us(const struct members *m, const struct node *n)
+{
+    const struct member_row *row = n->member.row;
+    kith_time by_word_us = 0, by_start_us = 0;
+
+    if (n->member.state != MEMBER_STATE_DEAD || n->member.forgotten || !row)
+        return 0;
+    if (row->back_ms > 0)
+        by_word_us = kith_time_min(row->ended_ms * KITH_MS, n->member.changed_wall_us) +
+                     row->back_ms * KITH_MS;
+    if (n->remembered)
+        by_start_us = m->start_us + MEMBERS_AWAIT;
+    return by_word_us > by_start_us ? by_word_us : by_start_us;
+}
+
+static void expect(struct members *m, struct node *n, kith_time wall_us)
+{
+    kith_time at_us = expected_us(m, n);
+
+    n->member.restarting = wall_us < at_us;
+    if (n->member.restarting)
+        m->due_us = kith_time_min(m->due_us, at_us);
+}
+
+kith_time members_back_us(const struct members *m, const struct member *member)
+{
+    return member->restarting ? expected_us(m, (const struct node *)member) : 0;
+}
+
+void members_remembered(struct members *m, kith_time wall_us)
+{
+    m->start_us = wall_us;
+    for (struct node *n = first_node(m); n; n = node_at(m, n->next))
+        n->remembered = n->member.state == MEMBER_STATE_ALIVE;
+}
+
+void members_heard(struct members *m, const struct ulid *id, const struct ulid *boot,
+                   kith_time wall_us)
+{
+    if (wall_us >= m->start_us + MEMBERS_AWAIT)
+        return;
+    const struct node *n = (const struct node *)members_get(m, id);
+
+    if (!n || !n->remembered || !n->member.row || !ulid_equal(&n->member.row->boot, boot))
+        return;
+    m->start_us = wall_us - MEMBERS_AWAIT;
+    m->due_us = kith_time_min(m->due_us, wall_us);
+}
+
+/* ---- the living ---- */
+
+static void list_alive(struct members *m, struct node *n)
+{
+    bool alive = n->member.state == MEMBER_STATE_ALIVE;
+
+    if (alive == (n->alive_slot != 0))
+        return;
+    if (alive) {
+        m->alive[m->alive_n++] = m->by_id[rank_of(m, &n->member.id)];
+        n->alive_slot = m->alive_n & INT32_MAX;
+        return;
+    }
+    uint32_t last = m->alive[--m->alive_n];
+    m->alive[n->alive_slot - 1] = last;
+    node_at(m, last)->alive_slot = n->alive_slot;
+    n->alive_slot = 0;
+}
+
+const struct member *members_draw(const struct members *m, struct rng *rng,
+                                  const struct ulid *except)
+{
+    const struct node *spared = (const struct node *)members_get(m, except);
+    size_t skip = spared && spared->alive_slot ? spared->alive_slot - 1u : SIZE_MAX;
+    size_t n = m->alive_n - (skip != SIZE_MAX);
+
+    if (n == 0)
+        return NULL;
+    size_t i = (size_t)rng_below(rng, n);
+    return &node_at(m, m->alive[i + (i >= skip)])->member;
+}
+
+static bool is_dead(const struct member *m)
+{
+    return m->state == MEMBER_STATE_DEAD && m->row && !m->forgotten;
+}
+
+/* ---- changes ---- */
+
+/* What follows from what is known of a node by now. */
+static void judge(struct members *m, struct node *n, kith_time wall_us)
+{
+    struct member *member = &n->member;
+    enum member_state before = member->state;
+    bool was_dead = is_dead(member);
+    const struct accusation *a = find_accusation(m, n);
+
+    member->state = derive(member, a);
+    member->forgotten = is_forgotten(member, a);
+    if (member->state != before)
+        member->changed_wall_us = wall_us;
+    expect(m, n, wall_us);
+    list_alive(m, n);
+    m->dead += (size_t)is_dead(member) - (size_t)was_dead;
+}
+
+bool members_overdue(struct members *m, kith_time wall_us, struct member *ret_before)
+{
+    if (wall_us < m->due_us)
+        return false;
+    m->due_us = KITH_NEVER;
+    for (struct node *n = first_node(m); n; n = node_at(m, n->next)) {
+        struct accusation *a = find_accusation(m, n);
+        kith_time doubt_us = a ? a->doubt_us : 0;
+
+        if (!n->member.restarting && !doubt_us)
+            continue;
+        *ret_before = n->member;
+        if (wall_us < doubt_us)
+            m->due_us = kith_time_min(m->due_us, doubt_us);
+        else if (a)
+            a->doubt_us = 0;
+        judge(m, n, wall_us);
+        if (n->member.restarting != ret_before->restarting ||
+            n->member.state != ret_before->state) {
+            m->due_us = wall_us; /* there may be more */
+            return true;
+        }
+    }
+    return false;
+}
+
+kith_time members_deadline_wall(const struct members *m)
+{
+    return m->due_us;
+}
+
+static struct node *find(const struct members *m, const struct ulid *id)
+{
+    return (struct node *)(uintptr_t)ulid_index_find(&m->nodes, id);
+}
+
+static void make_room(struct members *m)
+{
+    if (m->count == m->room) {
+        m->room += (m->room / 8 / CHUNK_NODES + 1) * CHUNK_NODES;
+        m->chunks = mem_grow(m->chunks, m->room / CHUNK_NODES, sizeof(struct node *));
+        m->by_id = mem_grow(m->by_id, m->room, sizeof(*m->by_id));
+        m->alive = mem_grow(m->alive, m->room, sizeof(*m->alive));
+    }
+    if (m->count % CHUNK_NODES == 0)
+        m->chunks[m->count / CHUNK_NODES] = mem_alloc(CHUNK_NODES * sizeof(struct node));
+}
+
+static struct node *find_or_add(struct members *m, const struct ulid *id)
+{
+    struct node *n = find(m, id);
+
+    if (n)
+        return n;
+    uint32_t number = (uint32_t)m->count;
+    size_t rank = rank_of(m, id);
+
+    make_room(m);
+    n = node_at(m, number);
+    n->member.id = *id;
+    n->next = rank < m->count ? m->by_id[rank] : NO_NODE;
+    if (rank > 0)
+        node_at(m, m->by_id[rank - 1])->next = number;
+    memmove(m->by_id + rank + 1, m->by_id + rank, (m->count - rank) * sizeof(*m->by_id));
+    m->by_id[rank] = number;
+    ulid_index_add(&m->nodes, &n->member.id);
+    m->count++;
+    return n;
+}
+
+bool members_changed(struct members *m, const struct row *row, kith_time wall_us,
+                     struct member *ret_before)
+{
+    struct ulid id;
+
+    if (row->table != TABLE_ID_MEMBER && row->table != TABLE_ID_VERDICT)
+        return false;
+    content_release(m->former);
+    m->former = NULL;
+    assert(row->key.len == sizeof(id.b));
+    memcpy(id.b, row->key.data, sizeof(id.b));
+    struct node *n = find_or_add(m, &id);
+    struct member *member = &n->member;
+
+    *ret_before = *member;
+    if (row->table == TABLE_ID_MEMBER) {
+        take_member_row(m, n, row);
+        n->remembered = n->remembered && member->incarnation == ret_before->incarnation;
+    } else {
+        take_verdict(m, n, row, wall_us);
+    }
+    judge(m, n, wall_us);
+    return row->table == TABLE_ID_MEMBER || member->state != ret_before->state ||
+           member->forgotten != ret_before->forgotten;
+}
+
+/* ---- reading ---- */
+
+const struct member *members_get(const struct members *m, const struct ulid *id)
+{
+    struct node *n = find(m, id);
+
+    return n ? &n->member : NULL;
+}
+
+const struct member *members_find(const struct members *m, struct bytes name_or_id)
+{
+    const struct member *alive = NULL, *any = NULL;
+    size_t alive_n = 0, any_n = 0;
+    struct ulid id;
+
+    if (ulid_parse(&id, name_or_id) == 0)
+        return members_get(m, &id);
+    for (const struct member *at = members_first(m); at; at = members_next(m, at)) {
+        if (!at->row || !bytes_equal(at->row->name, name_or_id))
+            continue;
+        any = at;
+        any_n++;
+        if (at->state == MEMBER_STATE_ALIVE) {
+            alive = at;
+            alive_n++;
+        }
+    }
+    if (alive_n > 0)
+        return alive_n == 1 ? alive : NULL;
+    return any_n == 1 ? any : NULL;
+}
+
+const struct member *members_first(const struct members *m)
+{
+    struct node *n = first_node(m);
+
+    return n ? &n->member : NULL;
+}
+
+const struct member *members_next(const struct members *m, const struct member *member)
+{
+    struct node *n = node_at(m, ((const struct node *)member)->next);
+
+    return n ? &n->member : NULL;
+}
+
+size_t members_alive(const struct members *m)
+{
+    return m->alive_n;
+}
+
+size_t members_dead(const struct members *m)
+{
+    return m->dead;
+}
+
+size_t members_count(const struct members *m)
+{
+    return m->count;
+}
+
+uint32_t members_feature(const struct members *m)
+{
+    uint32_t lowest = UINT32_MAX;
+
+    for (const struct member *at = members_first(m); at; at = members_next(m, at)) {
+        bool counts = at->row && !at->forgotten && at->state != MEMBER_STATE_LEFT;
+
+        if (counts && at->row->feature < lowest)
+            lowest = at->row->feature;
+    }
+    return lowest == UINT32_MAX ? 0 : lowest;
+}
+
+void members_use_way(struct members *m, const struct ulid *id, uint32_t way)
+{
+    struct node *n = find(m, id);
+
+    if (n)
+        n->member.way = (uint16_t)way;
+}
+
+/* ---- addresses ---- */
+
+uint32_t member_ways(const struct member *member)
+{
+    uint32_t n = 0;
+
+    for (uint32_t i = 0; member->row && i < member->row->addrs_n; i++)
+        n += member->row->addrs[i].role == ADDR_ROLE_PROBE;
+    return n;
+}
+
+struct bytes member_uri_of_way(const struct member *member, enum addr_role role, uint32_t way)
+{
+    struct bytes uri = {0};
+
+    for (uint32_t i = 0; member->row && i < member->row->addrs_n; i++) {
+        if (member->row->addrs[i].role != role)
+            continue;
+        uri = member->row->addrs[i].uri;
+        if (way-- == 0)
+            break;
+    }
+    return uri;
+}
+
+struct bytes member_uri(const struct member *member, enum addr_role role)
+{
+    return member_uri_of_way(member, role, member->way);
+}

@@ -1,0 +1,280 @@
+#include "core/state/state_internal.h"
+#include "core/wire/later.h"
+
+#include <assert.h>
+
+/* ---- in its own name ---- */
+
+/* A stamp that is newer than what is held, also when its own clock was set back since that was taken
+ * in: whoever writes here saw it. Zero when there is none left. */
+static uint64_t next_stamp(struct state *s, const struct row *held)
+{
+    uint64_t stamp = hlc_now(&s->hlc, s->wall_us);
+
+    if (held && held->version.minor >= stamp)
+        stamp = hlc_after(held->version.minor);
+    return stamp;
+}
+
+/* Whoever lets somebody in while its clock is ahead takes the others' time for it. */
+static uint64_t next_admission(const struct state *s, const struct row *held)
+{
+    uint64_t stamp = hlc_from_wall(s->wall_us - clocks_off(&s->clocks));
+
+    return held && held->version.minor >= stamp ? held->version.minor + 1 : stamp;
+}
+
+static struct version next_version(struct state *s, enum table_rule rule, const struct row *held,
+                                   uint64_t major)
+{
+    switch (rule) {
+    case RULE_OWN:
+        return (struct version){s->config.incarnation, ++s->sequence};
+    case RULE_MAJOR:
+        return (struct version){major,
+                                next_stamp(s, held && held->version.major == major ? held : NULL)};
+    case RULE_NAME:
+        if (held)
+            major = held->version.major + row_is_tombstone(held);
+        return (struct version){major, next_stamp(s, held)};
+    case RULE_FROZEN:
+        if (held && !row_is_tombstone(held))
+            major = held->version.major;
+        return (struct version){held ? major : 0, next_stamp(s, held)};
+    default:
+        return (struct version){0, next_stamp(s, held)};
+    }
+}
+
+/* What can be said before a version is spent on it. */
+static int may_write(struct state *s, enum table_rule rule, const struct row *held,
+                     const struct record *record, uint64_t major)
+{
+    bool deletes = (record->flags & ROW_TOMBSTONE) != 0;
+
+    if (rule != RULE_OWN && rule != RULE_MAJOR && record->table != TABLE_ID_ADMISSION &&
+        state_clock_ahead(s))
+        return STATE_AHEAD;
+    if (deletes)
+        return !held || row_is_tombstone(held) ? STATE_OLD : 0;
+    if (rule == RULE_FROZEN && held && !(row_is_tombstone(held) && major > held->version.major)) {
+        bool same = !row_is_tombstone(held) && bytes_equal(held->value, record->value);
+        return same ? STATE_OLD : STATE_FROZEN;
+    }
+    return 0;
+}
+
+int64_t state_unconfirmed_ms(const struct state *s)
+{
+    int64_t ms = s->wall_us / KITH_MS;
+    int64_t stamped_ms = hlc_wall_us(s->hlc.last) / KITH_MS;
+
+    ms = stamped_ms > ms ? stamped_ms : ms;
+    ms = s->confirmed_ms >= ms ? s->confirmed_ms + 1 : ms;
+    return s->collected_ms >= ms ? s->collected_ms + 1 : ms;
+}
+
+enum manner {
+    AS_USUAL,
+    UNSEEN, /* whoever wrote it did not know of what is held */
+    AGAIN,  /* it says what is held, be that a tombstone */
+};
+
+/* The record, encoded, as a row that would win now; *ret_old is what is held. */
+static int compose(struct state *s, struct record *record, uint64_t major, enum manner manner,
+                   struct buf *encoded, struct row *ret, struct content **ret_old)
+{
+    struct wire_error err;
+
+    arena_reset(&s->scratch);
+    record->namespace = bytes_str(STATE_NAMESPACE);
+    record->origin = s->config.self;
+    if (wire_check(&record_struct, record, &err) != 0 || table_is_none(record->table))
+        return STATE_BAD;
+
+    enum table_rule rule = table_rule(record->table);
+    struct content *old = table_find(&s->table, record->table, record->namespace, record->key);
+    const struct row *held = old ? content_row(old, &s->scratch) : NULL;
+    int r = manner == AGAIN ? 0 : may_write(s, rule, held, record, major);
+    if (r != 0)
+        return r;
+    record->version = record->table == TABLE_ID_ADMISSION && state_clock_ahead(s)
+                          ? (struct version){0, next_admission(s, held)}
+                          : next_version(s, rule, held, major);
+    if (manner != UNSEEN)
+        row_build_on(record, held, &s->scratch);
+    if (record->flags & ROW_TOMBSTONE) {
+        record->expires_ms = held ? held->expires_ms : record->expires_ms;
+        record->deleted_ms += state_unconfirmed_ms(s); /* so nobody waits for it with those */
+    }
+    record_encode(encoded, record);
+    r = row_read(ret, buf_bytes(encoded), &s->config.cluster, &s->scratch);
+    if (r == 0 && held && row_order(ret, held, &s->scratch) <= 0)
+        r = STATE_OLD;
+    *ret_old = old;
+    return r;
+}
+
+static int write_row(struct state *s, struct record *record, uint64_t major, enum manner manner)
+{
+    struct buf encoded = {0};
+    struct content *old;
+    struct row row;
+    int r = compose(s, record, major, manner, &encoded, &row, &old);
+
+    if (r == 0)
+        state_accept(s, &row, old, /* own= */ true);
+    buf_deinit(&encoded);
+    return r;
+}
+
+int state_put(struct state *s, enum table_id table, struct bytes key, struct bytes value,
+              uint64_t major, int64_t expires_ms)
+{
+    struct record record = {.table = table, .key = key, .value = value, .expires_ms = expires_ms};
+
+    return write_row(s, &record, major, AS_USUAL);
+}
+
+int state_delete(struct state *s, enum table_id table, struct bytes key, uint64_t major)
+{
+    struct record record = {.table = table, .key = key, .flags = ROW_TOMBSTONE};
+
+    return write_row(s, &record, major, AS_USUAL);
+}
+
+int state_delete_unseen(struct state *s, enum table_id table, struct bytes key)
+{
+    struct record record = {.table = table, .key = key, .flags = ROW_TOMBSTONE};
+
+    return state_clock_ahead(s) ? STATE_AHEAD : write_row(s, &record, /* major= */ 0, AGAIN);
+}
+
+void state_write_again(struct state *s, const struct row *row)
+{
+    struct record record = {.table = row->table,
+                            .key = row->key,
+                            .value = row->value,
+                            .flags = row->flags,
+                            .expires_ms = row->expires_ms};
+
+    (void)write_row(s, &record, /* major= */ 0, AGAIN);
+}
+
+int state_replace(struct state *s, enum table_id table, struct bytes key, struct bytes value)
+{
+    struct record record = {.table = table,
+                            .key = key,
+                            .value = value,
+                            .flags = ROW_UNSEEN | (value.len ? 0 : ROW_TOMBSTONE)};
+    struct buf encoded = {0};
+    struct content *old;
+    struct row row;
+    int r = compose(s, &record, /* major= */ 0, UNSEEN, &encoded, &row, &old);
+
+    if (r == 0)
+        r = state_enter(s, buf_bytes(&encoded));
+    buf_deinit(&encoded);
+    return r;
+}
+
+/* ---- written now, shown later ---- */
+
+int state_draft(struct state *s, enum table_id table, struct bytes key, struct bytes value,
+                struct buf *ret)
+{
+    struct record record = {.table = table, .key = key, .value = value};
+    struct content *old;
+    struct row row;
+
+    if (value.len == 0) {
+        record.flags = ROW_TOMBSTONE;
+        record.deleted_ms = STATE_DRAFT_LATE / KITH_MS;
+    }
+    if (state_clock_ahead(s)) /* whatever the table: those who decide go by their clock as well */
+        return STATE_AHEAD;
+    int r = compose(s, &record, state_major(s, table, key) + 1, AS_USUAL, ret, &row, &old);
+
+    return r == 0 && state_is_ahead(s, buf_bytes(ret)) ? STATE_AHEAD : r;
+}
+
+bool state_is_ahead(const struct state *s, struct bytes record)
+{
+    struct record r;
+    struct wire_error err;
+    struct arena mem = {0};
+    bool ahead =
+        record_decode(&r, record, &mem, &err) != 0 || table_is_none(r.table) ||
+        (table_rule(r.table) == RULE_STAMP &&
+         hlc_wall_us(r.version.minor) - HLC_MAX_AHEAD > s->wall_us + clocks_late(&s->clocks));
+
+    arena_deinit(&mem);
+    return ahead;
+}
+
+void state_foresee(struct state *s, struct bytes record)
+{
+    struct row row;
+
+    arena_reset(&s->scratch);
+    if (state_read(s, &row, record) == 0)
+        (void)hlc_observe(&s->hlc, row.version.minor, s->wall_us);
+}
+
+/* ---- a clock that was set right ---- */
+
+/* As of when it was written, by how far the time was ahead then; and later than what it was written over. */
+static uint64_t right_stamp(struct state *s, const struct record *r, kith_time ahead_us)
+{
+    uint64_t stamp = hlc_earlier(r->version.minor, ahead_us), before = r->based_on.minor;
+
+    if (hlc_wall_us(stamp) > s->wall_us)
+        return hlc_now(&s->hlc, s->wall_us);
+    return before >= stamp && hlc_wall_us(before) <= s->wall_us ? hlc_after(before) : stamp;
+}
+
+static void stamp_anew(struct state *s, struct content *old, kith_time ahead_us)
+{
+    const struct row *held = state_view(s, old);
+    struct record record;
+    struct wire_error err;
+    struct buf encoded = {0};
+    struct row row;
+
+    arena_reset(&s->scratch);
+    int r = record_decode(&record, held->record, &s->scratch, &err);
+    assert(r == 0); /* checked by row_read() */
+    record.origin = s->config.self;
+    record.version = (struct version){0, right_stamp(s, &record, ahead_us)};
+    row_build_on(&record, held, &s->scratch);
+    record_encode(&encoded, &record);
+    wire_keep_later(&encoded, &record_struct, held->record);
+    if (row_read(&row, buf_bytes(&encoded), &s->config.cluster, &s->scratch) == 0)
+        state_accept(s, &row, old, /* own= */ true);
+    buf_deinit(&encoded);
+}
+
+void state_repair(struct state *s)
+{
+    bool ran_ahead = hlc_wall_us(s->hlc.last) - HLC_MAX_AHEAD > s->wall_us;
+
+    if ((!ran_ahead && !s->early && !s->ran_us) || !clocks_agree(&s->clocks, s->wall_us))
+        return;
+    /* Of a time before the last restart nothing is known but that what was written last was written by now. */
+    kith_time ahead_us = s->ran_us ? s->ran_us : hlc_wall_us(s->hlc.last) - s->wall_us;
+
+    if (ran_ahead)
+        s->hlc.last = hlc_from_wall(s->wall_us);
+    s->early = false;
+    s->ran_us = 0;
+    for (uint32_t i = 1; i < TABLE_COUNT; i++) {
+        struct content *c = table_first(&s->table, (enum table_id)i);
+        struct row row;
+
+        for (; c && table_rule((enum table_id)i) == RULE_STAMP; c = table_next(&s->table, c)) {
+            content_read(c, &row);
+            if (hlc_wall_us(row.version.minor) - HLC_MAX_AHEAD > s->wall_us)
+                stamp_anew(s, c, ahead_us);
+        }
+    }
+}

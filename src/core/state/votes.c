@@ -1,0 +1,64 @@
+#include "core/state/votes.h"
+
+#include "lib/base/arena.h"
+
+/* False: there is no set. */
+static bool read_set(const struct state *s, struct voters_row *ret, struct arena *mem)
+{
+    const struct row *row = state_get(s, TABLE_ID_VOTERS, bytes_str(VOTERS_KEY));
+    struct wire_error err;
+
+    return row && voters_row_decode(ret, row->value, mem, &err) == 0;
+}
+
+bool votes_can_cast(const struct voter *voter, const struct member *m)
+{
+    if (!m)
+        return true;
+    if (m->state == MEMBER_STATE_UNKNOWN || m->forgotten)
+        return false;
+    return !m->row || (m->row->anew == voter->anew &&
+                       (!m->row->store || !voter->store || m->row->store == voter->store));
+}
+
+uint32_t votes_count(const struct state *s)
+{
+    struct arena mem = {0};
+    struct voters_row set;
+    uint32_t count = read_set(s, &set, &mem) ? set.voters_n : 0;
+
+    arena_deinit(&mem);
+    return count;
+}
+
+bool votes_has(const struct state *s, const struct member *m)
+{
+    struct arena mem = {0};
+    struct voters_row set;
+    bool has = !read_set(s, &set, &mem);
+
+    for (uint32_t i = 0; !has && i < set.voters_n; i++)
+        has = ulid_equal(&set.voters[i].node, &m->id) && votes_can_cast(&set.voters[i], m);
+    arena_deinit(&mem);
+    return has;
+}
+
+bool votes_lack_majority_with(const struct state *s, const struct members *members,
+                              const struct ulid *node)
+{
+    struct arena mem = {0};
+    struct voters_row set;
+    uint32_t alive = 0;
+    bool listed = false;
+
+    if (!read_set(s, &set, &mem))
+        set.voters_n = 0;
+    for (uint32_t i = 0; i < set.voters_n; i++) {
+        const struct member *m = members_get(members, &set.voters[i].node);
+
+        listed = listed || ulid_equal(&set.voters[i].node, node);
+        alive += m && m->state == MEMBER_STATE_ALIVE && votes_can_cast(&set.voters[i], m);
+    }
+    arena_deinit(&mem);
+    return listed && alive <= set.voters_n / 2;
+}

@@ -1,0 +1,33 @@
+#ifndef KITH_STATE_VOTES_H
+#define KITH_STATE_VOTES_H
+/* The voter set as membership needs it, read from the table voters. core/control/catalog/voters.h counts the votes. */
+#include "core/state/members.h"
+#include "core/wire/gen/key.h"
+
+#define VOTERS_KEY "keys" /* of its one row */
+#define VOTERS_MAX VOTERS_ROW_VOTERS_MAX_ITEMS
+
+/* A host that started empty cannot know whether its cluster exists: core/gossip/membership/first_start.h. */
+enum first_start_stage {
+    FIRST_START_OVER,
+    FIRST_START_WAITS,     /* the host proposes nothing */
+    FIRST_START_MAY_FOUND, /* it may propose the first voter set, and nothing else */
+};
+
+struct first_start { /* a zeroed one is valid: over */
+    enum first_start_stage stage;
+    bool founder;      /* it started with a founder's token */
+    struct buf silent; /* the seeds that a founder waits for, as text for people */
+};
+
+/* Whether this member is still the host that became that voter, with its data. NULL: no row of it has arrived. */
+bool votes_can_cast(const struct voter *voter, const struct member *m);
+/* The size of the voter set; 0 while there is none. */
+uint32_t votes_count(const struct state *s);
+/* Whether the member can vote in the voter set; true while there is no set. */
+bool votes_has(const struct state *s, const struct member *m);
+/* Whether the member is in the voter set while half of the set or more is not alive. */
+bool votes_lack_majority_with(const struct state *s, const struct members *members,
+                              const struct ulid *node);
+
+#endif

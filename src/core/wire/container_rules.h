@@ -1,0 +1,14 @@
+#ifndef KITH_WIRE_CONTAINER_RULES_H
+#define KITH_WIRE_CONTAINER_RULES_H
+/*
+ * Which container settings and mounts are valid, beyond the bounds of the wire. Service files and the daemon apply the
+ * same rules; the daemon has to, because these values become paths and mount options of a process that runs as root.
+ */
+#include "core/wire/gen/service.h"
+
+/* Each returns false and appends the reason to *why if the value is invalid. */
+bool container_rules_mount(const struct mount_spec *mount, struct buf *why);
+bool container_rules_settings(const struct service_spec *spec,
+                              struct buf *why); /* with all its mounts */
+
+#endif

@@ -1,0 +1,174 @@
+#include "core/wire/effect.h"
+
+#include "lib/base/mem.h"
+
+#include <assert.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+/* ---- copies ---- */
+
+static struct bytes put_at(uint8_t **at, struct bytes b)
+{
+    struct bytes ret = {0};
+
+    if (b.len > 0)
+        ret = bytes_of(memcpy(*at, b.data, b.len), b.len);
+    *at += b.len;
+    return ret;
+}
+
+/* All keys and values one behind the other. */
+static void copy_store(struct arena *mem, struct effect_store *s)
+{
+    struct store_write *writes = arena_array(mem, s->writes_n, sizeof(*writes));
+    size_t bytes = 0;
+
+    for (uint32_t i = 0; i < s->writes_n; i++)
+        bytes += s->writes[i].key.len + s->writes[i].value.len;
+    uint8_t *at = arena_alloc(mem, bytes);
+
+    for (uint32_t i = 0; i < s->writes_n; i++) {
+        writes[i] = s->writes[i];
+        writes[i].key = put_at(&at, s->writes[i].key);
+        writes[i].value = put_at(&at, s->writes[i].value);
+    }
+    s->writes = writes;
+}
+
+/* What most steps are made of is copied directly; going by the tables takes several times as long. */
+static void copy_body(struct arena *mem, struct effect *e)
+{
+    switch (e->kind) {
+    case EFFECT_STORE:
+        copy_store(mem, &e->store);
+        return;
+    case EFFECT_REPLY:
+        e->reply.frame = arena_bytes(mem, e->reply.frame);
+        return;
+    case EFFECT_SEND:
+        e->send.uri = arena_bytes(mem, e->send.uri);
+        e->send.frame = arena_bytes(mem, e->send.frame);
+        return;
+    case EFFECT_PUBLISH:
+        e->publish = arena_bytes(mem, e->publish);
+        return;
+    default:
+        wire_copy(mem, effect_kinds[e->kind].table, &e->send, &e->send);
+    }
+}
+
+struct effect *effects_add(struct effects *e, const struct effect *effect)
+{
+    assert(effect->kind <= EFFECT_EXIT);
+    if (e->count == e->cap) {
+        e->cap = e->cap == 0 ? 16 : e->cap * 2;
+        e->items = mem_grow(e->items, e->cap, sizeof(*e->items));
+    }
+    struct effect *copy = &e->items[e->count++];
+    *copy = *effect;
+    copy_body(&e->mem, copy);
+    return copy;
+}
+
+struct lookup_service lookup_service_copy(struct arena *mem, const struct lookup_service *s)
+{
+    struct lookup_service copy;
+
+    wire_copy(mem, &lookup_service_struct, &copy, s);
+    return copy;
+}
+
+struct lookup_member lookup_member_copy(struct arena *mem, const struct lookup_member *m)
+{
+    struct lookup_member copy;
+
+    wire_copy(mem, &lookup_member_struct, &copy, m);
+    return copy;
+}
+
+/* ---- the list as a whole ---- */
+
+void effects_deinit(struct effects *e)
+{
+    mem_free(e->items);
+    arena_deinit(&e->mem);
+    *e = (struct effects){0};
+}
+
+void effects_reset(struct effects *e)
+{
+    e->count = 0;
+    e->wait = 0;
+    arena_reset(&e->mem);
+}
+
+void effects_swap(struct effects *a, struct effects *b)
+{
+    struct effects former = *a;
+
+    *a = *b;
+    *b = former;
+}
+
+void effects_move(struct effects *e, struct effects *from)
+{
+    if (e->count + from->count > e->cap) {
+        e->cap = 2 * (e->count + from->count);
+        e->items = mem_grow(e->items, e->cap, sizeof(*e->items));
+    }
+    for (size_t i = 0; i < from->count; i++)
+        e->items[e->count++] = from->items[i];
+    arena_adopt(&e->mem, &from->mem);
+    from->count = 0;
+}
+
+uint64_t effects_wait(struct effects *e, uint64_t token)
+{
+    uint64_t former = e->wait;
+
+    e->wait = token;
+    return former;
+}
+
+/* ---- common effects ---- */
+
+static void add(struct effects *e, struct effect effect)
+{
+    effect.wait = e->wait;
+    effects_add(e, &effect);
+}
+
+void effect_send(struct effects *e, struct bytes uri, enum wire_lane lane, struct bytes frame)
+{
+    add(e,
+        (struct effect){.kind = EFFECT_SEND, .send = {.uri = uri, .lane = lane, .frame = frame}});
+}
+
+void effect_reply(struct effects *e, uint64_t route, struct bytes frame)
+{
+    add(e, (struct effect){.kind = EFFECT_REPLY, .reply = {route, frame}});
+}
+
+void effect_publish(struct effects *e, struct bytes frame)
+{
+    add(e, (struct effect){.kind = EFFECT_PUBLISH, .publish = frame});
+}
+
+void effect_subscribe(struct effects *e, struct bytes uri, bool on)
+{
+    add(e, (struct effect){.kind = EFFECT_SUBSCRIBE, .subscribe = {uri, on}});
+}
+
+void effect_log(struct effects *e, enum log_level level, const char *format, ...)
+{
+    char text[512]; /* a longer line is cut */
+    va_list args;
+
+    va_start(args, format);
+    int len = vsnprintf(text, sizeof(text), format, args);
+    va_end(args);
+    assert(len >= 0);
+    add(e, (struct effect){.kind = EFFECT_LOG, .log = {level, bytes_str(text)}});
+}

@@ -1,0 +1,27 @@
+#ifndef KITH_WIRE_INGRESS_NAMES_H
+#define KITH_WIRE_INGRESS_NAMES_H
+/* The ingress names of a service as one list. The first is stored in fields of its own, which earlier releases read. */
+#include "core/wire/gen/service.h"
+#include "lib/base/arena.h"
+
+#define INGRESS_NAMES_MAX (1u + MESH_SPEC_MORE_NAMES_MAX_ITEMS)
+
+uint32_t ingress_names_count(const struct mesh_spec *mesh);
+struct ingress_name ingress_names_get(const struct mesh_spec *mesh, uint32_t index);
+/* Borrows the list. */
+void ingress_names_set(struct mesh_spec *mesh, const struct ingress_name *names, uint32_t count);
+
+/* In lower case and without last dots. In mem. */
+struct bytes ingress_name_normal(struct bytes host, struct arena *mem);
+/* Whether these have the same normal form. */
+bool ingress_name_equal(struct bytes a, struct bytes b);
+bool ingress_name_is_wildcard(struct bytes host);
+/* Without its first label; empty if it has only one. */
+struct bytes ingress_name_parent(struct bytes host);
+/* Whether the name is the domain or a subdomain of it. Both are in normal form. */
+bool ingress_name_is_in(struct bytes name, struct bytes domain);
+
+/* The host tag that an item of ingress_settings.hosts stands for, unless it is `all` or `none`. Borrows the item. */
+struct pair ingress_selector_tag(struct bytes selector);
+
+#endif

@@ -1,0 +1,89 @@
+#include "core/wire/later.h"
+
+#include "core/wire/skim.h"
+
+#include <msgpack.h>
+
+/* The elements of the map that `in` begins with, and where the first stands. False: it is none. */
+static bool open_map(struct bytes in, uint32_t *ret_n, size_t *ret_at)
+{
+    if (in.len > 0 && (in.data[0] & 0xf0) == 0x80) {
+        *ret_n = in.data[0] & 0x0f;
+        *ret_at = 1;
+        return true;
+    }
+    if (in.len < 3 || in.data[0] != 0xde) /* no struct has as many fields as 0xdf is for */
+        return false;
+    *ret_n = (uint32_t)in.data[1] << 8 | in.data[2];
+    *ret_at = 3;
+    return true;
+}
+
+/* Whether a key, a number in whichever of MessagePack's forms, is a field of the type. */
+static bool has_field(const struct wire_struct *type, struct bytes number)
+{
+    uint64_t key = number.data[0];
+
+    for (size_t i = 1; i < number.len; i++)
+        key = (i == 1 ? 0 : key << 8) | number.data[i];
+    for (uint32_t i = 0; i < type->fields_n; i++) {
+        if (type->fields[i].id == key)
+            return true;
+    }
+    return false;
+}
+
+static size_t length(struct bytes in, size_t at)
+{
+    const char *why;
+    size_t len;
+
+    return skim(bytes_of(in.data + at, in.len - at), &len, &why) == 0 ? len : 0;
+}
+
+/* Appends the unknown fields to *out and returns how many there are. */
+static uint32_t gather(struct buf *out, const struct wire_struct *type, struct bytes former)
+{
+    uint32_t n, kept = 0;
+    size_t at;
+
+    if (!open_map(former, &n, &at))
+        return 0;
+    for (; n > 0; n--) {
+        size_t key = length(former, at), value = key ? length(former, at + key) : 0;
+
+        if (!value)
+            return kept;
+        if (!has_field(type, bytes_of(former.data + at, key))) {
+            buf_append(out, former.data + at, key + value);
+            kept++;
+        }
+        at += key + value;
+    }
+    return kept;
+}
+
+static int append(void *out, const char *data, size_t len)
+{
+    buf_append(out, data, len);
+    return 0;
+}
+
+void wire_keep_later(struct buf *value, const struct wire_struct *type, struct bytes former)
+{
+    struct buf later = {0}, whole = {0};
+    uint32_t kept = gather(&later, type, former), n;
+    msgpack_packer pk;
+    size_t at;
+
+    if (kept && open_map(buf_bytes(value), &n, &at)) {
+        msgpack_packer_init(&pk, &whole, append);
+        msgpack_pack_map(&pk, n + kept);
+        buf_append(&whole, value->data + at, value->len - at);
+        buf_append(&whole, later.data, later.len);
+        buf_reset(value);
+        buf_append(value, whole.data, whole.len);
+    }
+    buf_deinit(&later);
+    buf_deinit(&whole);
+}

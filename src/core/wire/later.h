@@ -1,0 +1,16 @@
+#ifndef KITH_WIRE_LATER_H
+#define KITH_WIRE_LATER_H
+/*
+ * Preserves fields of a later version. Code that decodes a struct, changes it and encodes it again would drop the
+ * fields that it does not know; this module puts them back. It handles only top-level fields: unknown fields inside a
+ * known field are replaced with that field.
+ */
+#include "core/wire/value.h"
+
+#include "lib/base/buf.h"
+
+/* *value is one encoded struct of this type, a map; `former` is what it replaces, as some version wrote it. Appends to
+ * *value the fields of `former` that the type does not have. */
+void wire_keep_later(struct buf *value, const struct wire_struct *type, struct bytes former);
+
+#endif

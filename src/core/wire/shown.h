@@ -1,0 +1,25 @@
+#ifndef KITH_WIRE_SHOWN_H
+#define KITH_WIRE_SHOWN_H
+/*
+ * A member's state as it is shown to users. `restarting` is a member that has declared itself dead and is expected
+ * back. It has no state number of its own, since older peers and programs would not know it.
+ */
+#include "core/wire/gen/member.h"
+
+#include <stdbool.h>
+
+static inline const char *member_state_shown(enum member_state state, bool restarting)
+{
+    return state == MEMBER_STATE_DEAD && restarting ? "restarting" : member_state_name(state);
+}
+
+/* What it has is used. */
+static inline bool member_state_serves(enum member_state state, bool restarting)
+{
+    return state == MEMBER_STATE_ALIVE || (state == MEMBER_STATE_DEAD && restarting);
+}
+
+/* The id of the check that a host in maintenance has, and each registration on it. */
+#define NODE_MAINTENANCE_CHECK "_node_maintenance"
+
+#endif

@@ -1,0 +1,40 @@
+#ifndef KITH_WIRE_TELEMETRY_RULES_H
+#define KITH_WIRE_TELEMETRY_RULES_H
+/* What the telemetry settings mean, and which are valid. */
+#include "core/wire/gen/telemetry.h"
+
+#define TELEMETRY_SINKS           (TELEMETRY_SINK_SYSLOG + 1)
+#define TELEMETRY_SINK_BIT(sink)  (1u << (sink))
+#define TELEMETRY_INTERVAL_MIN_MS 1000u
+#define TELEMETRY_INTERVAL_MAX_MS 3600000u
+
+/* False: the reason is appended to *why. Whether the secrets exist and the CA certificates parse is not checked. */
+bool telemetry_rules_check(const struct telemetry_settings *s, struct buf *why);
+
+/* The sinks that are in use: a TELEMETRY_SINK_BIT() for each. Names of later versions are ignored. */
+uint32_t telemetry_rules_sinks(const struct telemetry_settings *s);
+
+/* When the sink was added; 0: it is not in use. */
+int64_t telemetry_rules_since_ms(const struct telemetry_settings *s, enum telemetry_sink sink);
+
+/* Appends the URL of an OTLP sink. False: it has none. */
+bool telemetry_rules_url(struct buf *out, const struct telemetry_settings *s,
+                         enum telemetry_sink sink);
+
+/* Whether `text` can be the value of a header. *ret is the text without the white space around it. */
+bool telemetry_rules_header_value(struct bytes text, struct bytes *ret);
+/* Names of headers are compared without regard to case. */
+bool telemetry_rules_same_header(struct bytes a, struct bytes b);
+
+enum syslog_transport { SYSLOG_UNIX, SYSLOG_TCP, SYSLOG_UDP };
+
+struct syslog_address {
+    enum syslog_transport transport;
+    struct bytes host; /* a name or an address without brackets; SYSLOG_UNIX: the path */
+    uint16_t port;
+};
+
+/* *ret borrows from `text`. An empty text is /dev/log. False: it is not an address. */
+bool telemetry_rules_syslog(struct syslog_address *ret, struct bytes text);
+
+#endif

@@ -1,0 +1,152 @@
+#include "formats/compose/deployment.h"
+
+#include "core/wire/frame.h"
+#include "core/wire/image_reference.h"
+#include "formats/compose/builds.h"
+
+#define ENVELOPE_ROOM 8192 /* also for the origin, and the token of a request over HTTP */
+
+/* Its index; `count` if it is absent. */
+static uint32_t find_image(const struct image_facts *images, uint32_t count, struct bytes reference)
+{
+    uint32_t i = 0;
+
+    while (i < count && !bytes_equal(images[i].reference, reference))
+        i++;
+    return i;
+}
+
+const struct bytes *compose_image_names(const struct translated *services, struct arena *mem)
+{
+    struct bytes *names = arena_array(mem, services->count + 1, sizeof(*names));
+
+    for (uint32_t i = 0; i < services->count; i++)
+        names[i] = services->specs[i].container.image;
+    return names;
+}
+
+static bool is_built(const struct translated *services, struct bytes name)
+{
+    const struct compose_build *build = services->builds;
+
+    while (build && !bytes_equal_str(name, build->image))
+        build = build->next;
+    return build != NULL;
+}
+
+static const struct image_facts *find_deployed(const struct stack_info *stack, struct bytes name)
+{
+    uint32_t at = stack ? find_image(stack->images, stack->images_n, name) : 0;
+
+    return stack && at < stack->images_n ? &stack->images[at] : NULL;
+}
+
+/* The image that service number i gets. NULL: its registry or layout is asked, or an error was reported. */
+static const struct image_facts *choose_image(struct compose_context *c,
+                                              const struct translated *services,
+                                              const struct tree *model, uint32_t i,
+                                              const struct compose_resolver *r)
+{
+    struct bytes name = services->specs[i].container.image;
+    const struct image_facts *pushed = r->pushed && r->pushed[i].digest.len ? &r->pushed[i] : NULL;
+    const struct image_facts *known = find_deployed(r->deployed, name);
+    struct pull_policy policy = pull_policy_of(model);
+    bool has_registry =
+        tree_get(model, "image") && policy.kind != PULL_NEVER && !image_reference_is_pushed(name);
+
+    if (image_reference_is_layout(name)) /* it is local, so it is always read again */
+        return NULL;
+    if (has_registry && policy.kind == PULL_REFRESH && !is_built(services, name)) {
+        bool fresh = known && !known->pushed.len && known->resolved_ms <= r->now_ms &&
+                     r->now_ms - known->resolved_ms < policy.max_age_ms;
+
+        return fresh && !r->pull ? known : NULL;
+    }
+    if (pushed)
+        return pushed;
+    if (known && (!r->pull || !has_registry || known->pushed.len))
+        return known;
+    if (!has_registry)
+        compose_error(c, model->key_at, "%s: the cluster has no image " BYTES_FMT ", and %s",
+                      model->key, BYTES_ARG(name),
+                      tree_get(model, "build")
+                          ? "it was not built: deploy without --no-build"
+                          : "it is not pulled from a registry: push it with `kith push`");
+    return NULL;
+}
+
+/* Of services with the same image, one that asks the registry decides. */
+static struct image_facts *list_images(struct translate_options *options, struct compose_context *c,
+                                       const struct compose_project *project,
+                                       const struct translated *services,
+                                       const struct compose_resolver *resolver)
+{
+    const struct tree *models = tree_get(project->model, "services");
+    struct image_facts *images = arena_array(c->mem, services->count, sizeof(*images));
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < services->count; i++) {
+        struct bytes reference = services->specs[i].container.image;
+        const struct image_facts *chosen = choose_image(c, services, models->items[i], i, resolver);
+        uint32_t at = find_image(images, count, reference);
+
+        if (!chosen)
+            images[at] = (struct image_facts){.reference = reference};
+        else if (at == count)
+            wire_copy(c->mem, &image_facts_struct, &images[at], chosen);
+        count += at == count;
+    }
+    options->images = images;
+    options->images_n = count;
+    return images;
+}
+
+bool compose_resolve(struct translated *services, struct compose_context *c,
+                     const struct compose_project *project, struct translate_options *options,
+                     const struct compose_resolver *resolver)
+{
+    struct image_facts *images = list_images(options, c, project, services, resolver);
+    bool *asked = arena_array(c->mem, options->images_n + 1, sizeof(*asked));
+
+    if (c->errors_n)
+        return false;
+    for (uint32_t i = 0; i < options->images_n; i++)
+        asked[i] = !images[i].digest.len;
+    if (!resolver->run(resolver->arg, images, options->images_n, c->mem, &c->errors)) {
+        c->errors_n++;
+        return false;
+    }
+    for (uint32_t i = 0; i < options->images_n; i++) {
+        if (asked[i])
+            images[i].resolved_ms = resolver->now_ms;
+    }
+    return compose_translate(services, c, project, options);
+}
+
+bool compose_deployment(struct get_plan *ret, struct compose_context *c,
+                        const struct compose_project *project, const struct translated *services,
+                        const struct translate_options *options)
+{
+    struct bytes *inactive = arena_array(c->mem, project->inactive->count, sizeof(*inactive));
+    struct buf encoded = {0};
+
+    for (uint32_t i = 0; i < project->inactive->count; i++)
+        inactive[i] = bytes_str(project->inactive->items[i]->key);
+    *ret = (struct get_plan){.specs = services->specs,
+                             .specs_n = services->count,
+                             .deployment = {.stack = bytes_str(project->name),
+                                            .inactive = inactive,
+                                            .inactive_n = project->inactive->count,
+                                            .bundles = services->bundles,
+                                            .bundles_n = services->count,
+                                            .images = options->images,
+                                            .images_n = options->images_n}};
+    wire_write(&encoded, &get_plan_struct, ret);
+    bool fits = encoded.len + ENVELOPE_ROOM <= FRAME_MAX_BYTES;
+
+    if (!fits)
+        compose_error(c, (struct compose_at){0}, "the stack's settings exceed %u MiB: split it",
+                      FRAME_MAX_BYTES >> 20);
+    buf_deinit(&encoded);
+    return fits;
+}

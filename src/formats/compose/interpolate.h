@@ -1,0 +1,25 @@
+#ifndef KITH_COMPOSE_INTERPOLATE_H
+#define KITH_COMPOSE_INTERPOLATE_H
+/*
+ * Variable substitution, by the page "Interpolation" of the Compose specification: $NAME, ${NAME}, the operators
+ * :- - :+ + :? and ?, nested defaults, and $$ for a dollar sign.
+ */
+#include "formats/compose/document.h"
+
+/* Where names are looked up: in `values`, then in `next`. A null value does not count. */
+struct compose_scope {
+    const struct tree *values;
+    const struct compose_scope *next;
+    struct tree *unset; /* of the first scope: names that were warned about */
+};
+
+/* NULL: the variable is not set. */
+const char *interpolate_lookup(const struct compose_scope *scope, const char *name);
+/* An unset variable without a default is empty, with one warning for each name. Errors are reported. */
+const char *interpolate_text(struct compose_context *c, const struct compose_scope *scope,
+                             const char *text, struct compose_at at);
+/* Substitutes in all values of a tree. Keys stay as they are. */
+void interpolate_tree(struct compose_context *c, const struct compose_scope *scope,
+                      struct tree *node);
+
+#endif

@@ -1,0 +1,65 @@
+#ifndef KITH_COMPOSE_PROJECT_H
+#define KITH_COMPOSE_PROJECT_H
+/*
+ * Loads a Compose project as `docker compose` does. The stages:
+ *
+ *     find the files, read .env   project.c, dotenv.h
+ *     for each document           parse.h, interpolate.h, canonical.h, then `include` and `extends`
+ *     merge the documents         merging.h
+ *     complete and check          normalize.h
+ *
+ * The loader does no I/O of its own: files and the environment come from the caller.
+ */
+#include "formats/compose/interpolate.h"
+
+#define COMPOSE_MAX_FILES 1024u /* read for one project */
+
+#define COMPOSE_NOT_STANDALONE                                                                     \
+    "a Compose file that is sent over HTTP cannot use local files: use `kith deploy`"
+
+enum compose_file_type { COMPOSE_ABSENT, COMPOSE_REGULAR, COMPOSE_DIRECTORY, COMPOSE_SPECIAL };
+
+/* Paths are absolute, but for "-", which is standard input. */
+struct compose_files {
+    /* Appends at most COMPOSE_FILE_MAX_BYTES. Returns 0 or -errno. */
+    int (*read)(void *arg, const char *path, struct buf *ret);
+    enum compose_file_type (*type)(void *arg, const char *path);
+    void *arg;
+    bool standalone; /* there is only the Compose file: see standalone.h */
+};
+
+struct compose_list {
+    const char *const *items;
+    uint32_t count;
+};
+
+struct compose_options {
+    struct compose_files files;
+    const char *working_directory;  /* absolute */
+    const char *const *environment; /* NAME=VALUE, ended by NULL */
+    struct compose_list paths;      /* -f; none: COMPOSE_FILE, or the default names here or above */
+    struct compose_list env_files;  /* --env-file; none: .env in the project directory */
+    struct compose_list profiles;   /* --profile; none: COMPOSE_PROFILES */
+    const char *name;               /* -p, or NULL */
+};
+
+struct compose_project {
+    const char *name;
+    bool named; /* false: the name is that of the directory */
+    const char *directory;
+    struct tree *model;    /* canonical, with the active services and what they use */
+    struct tree *inactive; /* the services of inactive profiles, by name */
+    struct compose_scope scope;
+    struct compose_files files;
+};
+
+/* False: c->errors says why. The result lives in c->mem; its name is set as soon as it is known. */
+bool compose_load(struct compose_project *ret, struct compose_context *c,
+                  const struct compose_options *options);
+
+/* Reads a file that the project names at `at`. With `as_text`, byte-order marks are resolved. False: it was
+ * reported. */
+bool compose_read(struct compose_context *c, const struct compose_files *files, const char *path,
+                  bool as_text, struct compose_at at, struct bytes *ret);
+
+#endif

@@ -1,0 +1,344 @@
+#include "formats/compose/translation.h"
+
+#include "core/wire/container_rules.h"
+#include "core/wire/image_reference.h"
+#include "formats/compose/key_table.h"
+#include "formats/spec/keys/service_keys.h"
+#include "lib/base/name_syntax.h"
+
+#include <string.h>
+
+/* ---- shared ---- */
+
+bool translation_is_ignored(const struct translation *t, const char *key)
+{
+    for (uint32_t i = 0; i < t->options->ignore.count; i++) {
+        const char *ignored = t->options->ignore.items[i];
+        size_t len = strlen(ignored);
+
+        if (strncmp(key, ignored, len) == 0 && (!key[len] || key[len] == '.'))
+            return true;
+    }
+    return false;
+}
+
+void translation_refuse(struct translation *t, const struct tree *node, const char *key,
+                        const char *format, ...)
+{
+    struct buf why = {0};
+    va_list args;
+
+    va_start(args, format);
+    buf_vprintf(&why, format, args);
+    va_end(args);
+    if (translation_is_ignored(t, key))
+        translation_note(t, "%s is ignored: %s", key, buf_cstr(&why));
+    else
+        compose_error(
+            t->c, node->key_at, "%s%s%s cannot be honoured: %s (--ignore %s deploys without it)",
+            t->service ? t->service->key : "", t->service ? ": " : "", key, buf_cstr(&why), key);
+    buf_deinit(&why);
+}
+
+void translation_note(struct translation *t, const char *format, ...)
+{
+    struct buf line = {0};
+    va_list args;
+
+    if (t->service)
+        buf_printf(&line, "%s: ", t->service->key);
+    va_start(args, format);
+    buf_vprintf(&line, format, args);
+    va_end(args);
+    tree_put(t->c, t->notes, arena_str(t->mem, buf_bytes(&line)), TREE_NULL, "");
+    buf_deinit(&line);
+}
+
+struct bytes translation_full_name(const struct translation *t, const char *service)
+{
+    return stack_full_name(t->mem, bytes_str(t->project->name), bytes_str(service));
+}
+
+struct service_spec *translation_spec_of(const struct translation *t, const char *service)
+{
+    const struct tree *services = tree_get(t->project->model, "services");
+    uint32_t position = tree_position(services, service);
+
+    return position < tree_count(services) ? &t->result->specs[position] : NULL;
+}
+
+const struct bytes *translation_texts(struct arena *mem, const struct tree *list, uint32_t *ret_n)
+{
+    struct bytes *texts = arena_array(mem, tree_count(list), sizeof(*texts));
+
+    for (*ret_n = 0; *ret_n < tree_count(list); ++*ret_n)
+        texts[*ret_n] = bytes_str(list->items[*ret_n]->text);
+    return texts;
+}
+
+struct bytes compose_literal(struct arena *mem, struct bytes text)
+{
+    struct buf out = {0};
+
+    for (size_t i = 0; i < text.len; i++) {
+        if (text.data[i] == '$' && i + 1 < text.len && text.data[i + 1] == '{')
+            buf_str(&out, "${$}");
+        else
+            buf_byte(&out, text.data[i]);
+    }
+    text = arena_bytes(mem, buf_bytes(&out));
+    buf_deinit(&out);
+    return text;
+}
+
+uint32_t translation_ms(const struct tree *map, const char *path, uint32_t otherwise)
+{
+    int64_t ns = tree_int(map, path, -1), ms = ns / 1000000 + (ns % 1000000 > 0);
+
+    return ns < 0 ? otherwise : ms > INT32_MAX ? INT32_MAX : (uint32_t)ms;
+}
+
+/* ---- keys that are not honoured ---- */
+
+/* `idle` collects the paths of the keys without effect. */
+static void review_keys(struct translation *t, const struct compose_key *parent,
+                        const struct tree *map, const char *prefix, struct tree *idle)
+{
+    const struct tree *item, *member;
+
+    TREE_EACH (item, map) {
+        const struct compose_key *key = compose_key_find(parent, item->key);
+        const char *path = arena_printf(t->mem, "%s%s", prefix, item->key);
+        const char *below = arena_printf(t->mem, "%s.", path);
+
+        if (!key && strcmp(item->key, "x-kith") == 0 && map != t->service &&
+            (t->service || strcmp(prefix, "volumes.") != 0))
+            compose_error(t->c, item->key_at, "x-kith belongs in a service or a top-level volume");
+        if (!key || strcmp(path, "services") == 0)
+            continue;
+        if (key->support == COMPOSE_REFUSED)
+            translation_refuse(t, item, path, "%s", key->note);
+        else if (key->support == COMPOSE_NO_EFFECT)
+            tree_put(t->c, idle, path, TREE_NULL, "");
+        else if (key->type == COMPOSE_OBJECT)
+            review_keys(t, key, item, below, idle);
+        if (key->support != COMPOSE_HONOURED ||
+            (key->type != COMPOSE_OBJECTS && key->type != COMPOSE_NAMED))
+            continue;
+        TREE_EACH (member, item)
+            review_keys(t, key, member, below, idle);
+    }
+}
+
+static void note_idle_keys(struct translation *t, const struct tree *idle)
+{
+    const struct tree *item;
+    struct buf keys = {0};
+
+    TREE_EACH (item, idle)
+        buf_printf(&keys, "%s%s", keys.len ? ", " : "", item->key);
+    if (keys.len)
+        translation_note(t, "without effect on Kith: %s", buf_cstr(&keys));
+    buf_deinit(&keys);
+}
+
+/* ---- one service ---- */
+
+static void translate_labels(struct translation *t)
+{
+    struct tree *all = tree_new(t->c, TREE_MAP, t->service->key_at), *item;
+    struct pair *meta = arena_array(t->mem, SERVICE_SPEC_META_MAX_ITEMS, sizeof(*meta));
+
+    TREE_EACH (item, tree_find(t->service, "deploy.labels"))
+        tree_set(t->c, all, item->key, item);
+    TREE_EACH (item, tree_get(t->service, "labels"))
+        tree_set(t->c, all, item->key, item);
+    t->spec->meta = meta;
+    TREE_EACH (item, all) {
+        if (t->spec->meta_n == SERVICE_SPEC_META_MAX_ITEMS || strlen(item->key) > PAIR_KEY_MAX ||
+            strlen(item->text) > PAIR_VALUE_MAX)
+            translation_refuse(t, item, "labels",
+                               "at most %d labels, with names of %d and values of %d bytes",
+                               SERVICE_SPEC_META_MAX_ITEMS, PAIR_KEY_MAX, PAIR_VALUE_MAX);
+        else
+            meta[t->spec->meta_n++] = (struct pair){bytes_str(item->key), bytes_str(item->text)};
+    }
+}
+
+static bool has_platform(const struct image_facts *image, const char *platform)
+{
+    for (uint32_t i = 0; i < image->platforms_n; i++) {
+        if (bytes_starts(bytes_str(platform), image->platforms[i]))
+            return true;
+    }
+    return !image->platforms_n;
+}
+
+static void translate_image(struct translation *t)
+{
+    const struct tree *platform = tree_get(t->service, "platform");
+    struct container_spec *container = &t->spec->container;
+
+    container->image = bytes_str(tree_text(t->service, "image"));
+    translate_build(t);
+    if (!container->image.len &&
+        (translation_is_ignored(t, "build") || !tree_get(t->service, "build")))
+        compose_error(t->c, t->service->key_at, "%s: it has no image: add `image: NAME`",
+                      t->service->key);
+    t->image = NULL;
+    for (uint32_t i = 0; i < t->options->images_n; i++) {
+        if (bytes_equal(t->options->images[i].reference, container->image))
+            t->image = &t->options->images[i];
+    }
+    if (t->image) {
+        container->digest = t->image->digest;
+        if (t->image->pushed.len)
+            container->image = t->image->pushed;
+        image_reference_set_platforms(container, t->image->platforms, t->image->platforms_n,
+                                      t->mem);
+    }
+    if (t->image && platform && !has_platform(t->image, platform->text))
+        translation_refuse(t, platform, "platform", "the image does not exist for %s",
+                           platform->text);
+}
+
+/* Mounts are left to the cluster, because those of local paths are not complete yet. */
+static bool follows_rules(const struct service_spec *spec, struct buf *why)
+{
+    struct service_spec without_mounts = *spec;
+
+    without_mounts.container.mounts_n = 0;
+    return container_rules_settings(&without_mounts, why);
+}
+
+static void check_bounds(struct translation *t)
+{
+    struct buf why = {0};
+    struct wire_error err;
+
+    if (wire_check(&service_spec_struct, t->spec, &err) ||
+        wire_check(&bundle_struct, t->bundle, &err))
+        compose_error(t->c, t->service->key_at, "%s: a value is beyond Kith's limits: %s %s",
+                      t->service->key, err.field, err.why);
+    else if (t->spec->container.image.len && !follows_rules(t->spec, &why))
+        compose_error(t->c, t->service->key_at, "%s: %s", t->service->key, buf_cstr(&why));
+    buf_deinit(&why);
+}
+
+static void translate_service(struct translation *t, const struct tree *services, const char *name)
+{
+    const struct tree *service = tree_get(services, name), *item;
+    struct service_spec *spec = translation_spec_of(t, name);
+
+    if (!spec || spec->name.len)
+        return;
+    *spec = service_defaults;
+    spec->name = translation_full_name(t, name);
+    spec->stack =
+        (struct stack_member){.name = bytes_str(t->project->name), .service = bytes_str(name)};
+    TREE_EACH (item, tree_get(service, "volumes_from"))
+        translate_service(t, services,
+                          arena_str(t->mem, bytes_of(item->text, strcspn(item->text, ":"))));
+    t->service = service;
+    t->spec = spec;
+    t->bundle = &t->result->bundles[spec - t->result->specs];
+    translate_image(t);
+    translate_labels(t);
+    translate_process(t);
+    translate_scheduling(t);
+    translate_container(t);
+    translate_network(t);
+    translate_mounts(t);
+    if (spec->container.image.len)
+        translate_extension(t);
+    check_bounds(t);
+}
+
+/* ---- across services ---- */
+
+static void check_relations(struct translation *t, const struct tree *services)
+{
+    struct tree *names = tree_new(t->c, TREE_MAP, services->at), *service, *item;
+
+    TREE_EACH (service, services) {
+        const char *full = arena_str(t->mem, t->result->specs[service_i].name);
+        const struct tree *twin = tree_get(names, full);
+
+        if (twin)
+            compose_error(t->c, service->key_at, "%s and %s would both be called %s: rename one",
+                          twin->text, service->key, full);
+        tree_put(t->c, names, full, TREE_TEXT, service->key);
+        TREE_EACH (item, tree_get(service, "depends_on")) {
+            struct service_spec *other = translation_spec_of(t, item->key);
+
+            if (other && t->options->images && tree_is(item, "condition", "service_healthy") &&
+                other->check.kind == CHECK_KIND_NONE &&
+                !bytes_equal_str(other->container.digest, COMPOSE_UNBUILT))
+                compose_error(t->c, item->key_at,
+                              "%s waits for %s to be healthy, but neither the file nor its image "
+                              "gives it a healthcheck",
+                              service->key, item->key);
+            /* A rollback would run the previous migration again. */
+            if (other && tree_is(item, "condition", "service_completed_successfully"))
+                other->rollback_ms = UINT32_MAX;
+        }
+    }
+}
+
+static void check_options(struct translation *t)
+{
+    static const struct compose_at nowhere;
+
+    for (uint32_t i = 0; i < t->options->ignore.count; i++) {
+        if (!compose_key_exists(t->options->ignore.items[i]))
+            compose_error(t->c, nowhere,
+                          "--ignore %s: there is no such key; see `kith compose keys`",
+                          t->options->ignore.items[i]);
+    }
+    for (uint32_t i = 0; i < t->options->publish.count; i++) {
+        const char *rule = t->options->publish.items[i];
+
+        if (!t->remapped[i] && strcmp(rule, "auto") != 0 && strcmp(rule, "none") != 0)
+            compose_error(t->c, nowhere,
+                          "--publish %s matches no published port: write OLD=NEW, +OFFSET, auto "
+                          "or none",
+                          rule);
+    }
+    if (!stack_name_ok(bytes_str(t->project->name)))
+        compose_error(t->c, nowhere, STACK_NAME_RULE ": choose one with -p");
+}
+
+bool compose_translate(struct translated *ret, struct compose_context *c,
+                       const struct compose_project *project,
+                       const struct translate_options *options)
+{
+    const struct tree *services = tree_get(project->model, "services"), *service;
+    struct tree *idle = tree_new(c, TREE_MAP, services->at);
+    struct translation t = {.c = c,
+                            .mem = c->mem,
+                            .project = project,
+                            .options = options,
+                            .result = ret,
+                            .notes = tree_new(c, TREE_MAP, services->at),
+                            .remapped = arena_array(c->mem, options->publish.count, sizeof(bool))};
+
+    *ret =
+        (struct translated){.specs = arena_array(c->mem, services->count, sizeof(*ret->specs)),
+                            .bundles = arena_array(c->mem, services->count, sizeof(*ret->bundles)),
+                            .count = services->count,
+                            .notes = t.notes};
+    if (!services->count)
+        compose_error(c, services->at, "no service is active: use --profile");
+    translate_survey_mounts(&t);
+    TREE_EACH (service, services) {
+        t.service = service;
+        review_keys(&t, compose_key_find(&compose_file_key, "services"), service, "", idle);
+        translate_service(&t, services, service->key);
+    }
+    t.service = NULL;
+    review_keys(&t, &compose_file_key, project->model, "", idle);
+    note_idle_keys(&t, idle);
+    check_relations(&t, services);
+    check_options(&t);
+    return !c->errors_n;
+}

@@ -1,0 +1,51 @@
+#ifndef KITH_COMPOSE_TRANSLATE_H
+#define KITH_COMPOSE_TRANSLATE_H
+/*
+ * Translates a Compose project into the services of a stack.
+ *
+ * Nothing is dropped silently. A key or value that cannot be honoured is an error, unless `ignore` names the key. Keys
+ * without effect are listed in the notes. key_table.h has the status of every key.
+ */
+#include "core/wire/wire.h"
+#include "formats/compose/builds.h"
+
+struct translate_options {
+    struct compose_list
+        ignore; /* keys, as the reference page names them; "deploy" covers all below it */
+    struct compose_list publish; /* OLD=NEW, +OFFSET, auto or none */
+    /* The images of the services. With NULL they are not merged in, which still finds nearly all errors. */
+    const struct image_facts *images;
+    uint32_t images_n;
+    enum compose_building building;
+};
+
+/* The digest that a dry run gives to an image that has never been built. */
+#define COMPOSE_UNBUILT "sha256:0000000000000000000000000000000000000000000000000000000000000000"
+
+/* A mount whose contents, or whose seed, the caller has to pack from a local path. */
+struct local_mount {
+    struct mount_spec *mount;
+    const char *path;
+    const struct service_spec *owner;
+    struct local_mount *next;
+};
+
+struct translated {
+    struct service_spec *specs; /* in the order of the file */
+    struct bundle *bundles;     /* one for each */
+    uint32_t count;
+    struct local_mount *local;
+    struct compose_build
+        *builds; /* for the caller to do, one for each image, in the order of the file */
+    const struct tree *notes; /* a map whose keys are lines for the plan */
+};
+
+/* False: c->errors says why. The result lives in c->mem. */
+bool compose_translate(struct translated *ret, struct compose_context *c,
+                       const struct compose_project *project,
+                       const struct translate_options *options);
+
+/* With "${" escaped, so that a host does not take it for one of Kith's variables. */
+struct bytes compose_literal(struct arena *mem, struct bytes text);
+
+#endif

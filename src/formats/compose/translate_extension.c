@@ -1,0 +1,89 @@
+/* x-kith: keys of a service file within a Compose service. src/formats/spec reads them, as if they stood in such a
+ * file. */
+#include "formats/compose/translation.h"
+
+#include "formats/spec/keys/service_keys.h"
+#include "formats/spec/service_check.h"
+
+#include <string.h>
+
+/* Compose's own keys say the same, and the two would contradict each other. */
+static const char *const reserved[] = {"service", "stack",     "run",     "volumes",
+                                       "mounts",  "container", "network", "depends_on"};
+
+static struct yaml_node *to_yaml(struct arena *mem, const struct tree *node)
+{
+    struct yaml_node *yaml = arena_alloc(mem, sizeof(*yaml)), **end = &yaml->items;
+
+    *yaml = (struct yaml_node){
+        .kind = node->kind == TREE_NULL   ? YAML_NULL
+                : node->kind == TREE_LIST ? YAML_LIST
+                : node->kind == TREE_MAP  ? YAML_MAP
+                                          : YAML_TEXT,
+        .at = node->at.at,
+        .text = bytes_str(node->text),
+        .block = true, /* columns within it moved when variables were substituted */
+        .plain = node->kind != TREE_TEXT,
+        .key = bytes_str(node->key),
+        .key_at = node->key_at.at,
+        .count = node->count};
+    for (uint32_t i = 0; i < node->count; i++) {
+        *end = to_yaml(mem, node->items[i]);
+        end = &(*end)->next;
+    }
+    return yaml;
+}
+
+static bool is_small(const struct tree *node)
+{
+    for (uint32_t i = 0; i < node->count; i++) {
+        if (!is_small(node->items[i]))
+            return false;
+    }
+    return node->count <= YAML_MAX_ITEMS;
+}
+
+static bool may_read(struct translation *t, const struct tree *extension)
+{
+    uint32_t errors = t->c->errors_n;
+    const struct tree *item;
+
+    if (extension->kind != TREE_MAP || !is_small(extension))
+        compose_error(t->c, extension->key_at,
+                      "x-kith must be a mapping with keys of a service file");
+    for (size_t i = 0; i < sizeof(reserved) / sizeof(*reserved); i++) {
+        if ((item = tree_get(extension, reserved[i])) != NULL)
+            compose_error(t->c, item->key_at, "x-kith cannot set %s: use Compose's own key",
+                          item->key);
+    }
+    TREE_EACH (item, tree_get(extension, "env")) {
+        if (tree_get(tree_get(t->service, "environment"), item->key))
+            compose_error(t->c, item->key_at, "%s is set under environment too: remove one",
+                          item->key);
+    }
+    return t->c->errors_n == errors;
+}
+
+void translate_extension(struct translation *t)
+{
+    const struct tree *extension = tree_get(t->service, "x-kith");
+    struct spec_errors errors;
+    struct schema_context context = {.mem = t->mem, .errors = &errors, .prefix = ""};
+
+    if (!extension || !may_read(t, extension))
+        return;
+    struct tree *document = tree_copy(t->c, extension);
+
+    tree_put(t->c, document, "service", TREE_TEXT, arena_str(t->mem, t->spec->name));
+    tree_put(t->c, tree_ensure(t->c, document, "run", TREE_MAP), "image", TREE_TEXT,
+             arena_str(t->mem, t->spec->container.image));
+    const struct yaml_node *yaml = to_yaml(t->mem, document);
+
+    spec_errors_init(&errors, "", (struct bytes){0}, t->mem);
+    schema_read(&context, &service_schema, yaml, t->spec);
+    if (!t->c->errors_n)
+        service_check(&context, t->spec, yaml);
+    for (uint32_t i = 0; i < errors.count; i++)
+        compose_error(t->c, (struct compose_at){extension->at.source, errors.list[i].at},
+                      "x-kith: %s", errors.list[i].what);
+}

@@ -1,0 +1,499 @@
+/* Volumes, bind mounts, tmpfs, secrets and configs. The table "Volumes" of docs/getting-started/from-compose.md
+ * states the rules. */
+#include "formats/compose/translation.h"
+
+#include "formats/compose/scalars.h"
+#include "lib/base/name_syntax.h"
+
+#include <ctype.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define NAME_PART_MAX 100 /* of a path within a volume's name */
+
+struct mounting {
+    struct translation *t;
+    struct mount_spec *mounts;
+    uint32_t count;
+    struct tree *targets; /* that are taken */
+    struct bundle_entry *files;
+};
+
+static enum compose_file_type type_of(const struct translation *t, const char *path)
+{
+    return t->project->files.type(t->project->files.arg, path);
+}
+
+/* NULL: an earlier mount has this target, and wins. */
+static struct mount_spec *add(struct mounting *m, enum mount_kind kind, const char *target)
+{
+    target = scalars_path(m->t->mem, "/", target + strspn(target, "/"));
+    if (tree_get(m->targets, target))
+        return NULL;
+    tree_put(m->t->c, m->targets, target, TREE_NULL, "");
+    m->mounts[m->count] = (struct mount_spec){.kind = kind, .at = bytes_str(target)};
+    return &m->mounts[m->count++];
+}
+
+static void pack_from(struct translation *t, struct mount_spec *mount, const char *path)
+{
+    struct local_mount *local = arena_alloc(t->mem, sizeof(*local));
+
+    *local = (struct local_mount){mount, path, t->spec, t->result->local};
+    t->result->local = local;
+}
+
+/* A path as part of a volume's name, with dots for slashes. Data are found by this name, so it must never change. */
+static const char *name_from_path(struct arena *mem, const char *path)
+{
+    char *name = arena_str(mem, bytes_str(path + strspn(path, "/")));
+    uint32_t hash = 2166136261u; /* FNV-1a */
+    bool ambiguous = strlen(name) > NAME_PART_MAX;
+
+    for (char *p = name; *p; p++) {
+        hash = (hash ^ (uint8_t)*p) * 16777619u;
+        if (isalnum((unsigned char)*p) || *p == '_' || *p == '-')
+            continue;
+        ambiguous |= *p != '/';
+        *p = '.';
+    }
+    return ambiguous ? arena_printf(mem, "%.*s..%08x", NAME_PART_MAX, name, hash) : name;
+}
+
+/* ---- local paths ---- */
+
+/* What follows `directory` in `path`, without a leading slash. NULL: the path is not within it. */
+static const char *below(const char *directory, const char *path)
+{
+    size_t len = strcmp(directory, "/") == 0 ? 0 : strlen(directory);
+
+    if (strncmp(directory, path, len) != 0 || (path[len] && path[len] != '/'))
+        return NULL;
+    return path + len + (path[len] == '/');
+}
+
+void translate_survey_mounts(struct translation *t)
+{
+    const struct tree *service, *item;
+
+    t->directories = tree_new(t->c, TREE_MAP, t->project->model->at);
+    TREE_EACH (service, tree_get(t->project->model, "services")) {
+        TREE_EACH (item, tree_get(service, "volumes")) {
+            const struct tree *source = tree_get(item, "source");
+
+            if (!source || source->base == TREE_ABSOLUTE)
+                continue;
+            enum compose_file_type type = type_of(t, source->text);
+
+            if (type == COMPOSE_ABSENT ||
+                (type == COMPOSE_DIRECTORY && !tree_true(item, "read_only")))
+                tree_set(t->c, t->directories, source->text, tree_copy(t->c, source));
+        }
+    }
+}
+
+/* The outermost directory around `path` that becomes a volume; NULL: there is none. */
+static const struct tree *volume_around(const struct translation *t, const char *path)
+{
+    const struct tree *outermost = tree_get(t->directories, path);
+
+    while (strcmp(path, "/") != 0) {
+        path = scalars_directory_of(t->mem, path);
+        outermost = tree_get(t->directories, path) ? tree_get(t->directories, path) : outermost;
+    }
+    return outermost;
+}
+
+/* The name does not depend on where the project is checked out. */
+static const char *directory_volume(const struct translation *t, const struct tree *directory)
+{
+    const char *home = interpolate_lookup(&t->project->scope, "HOME"), *rest;
+    const char *from = t->project->directory;
+    unsigned up = 0;
+
+    if (directory->base == TREE_HOME && home && (rest = below(home, directory->text)) != NULL)
+        return arena_printf(t->mem, "%s_home.%s", t->project->name, name_from_path(t->mem, rest));
+    for (; (rest = below(from, directory->text)) == NULL; up++)
+        from = scalars_directory_of(t->mem, from);
+    return arena_printf(t->mem, "%s_%s%s%s", t->project->name,
+                        up ? arena_printf(t->mem, "up%u", up) : "dir", *rest ? "." : "",
+                        name_from_path(t->mem, rest));
+}
+
+static void mount_local(struct translation *t, struct mount_spec *mount, const struct tree *source)
+{
+    const struct tree *directory = volume_around(t, source->text);
+
+    if (mount->must_exist && type_of(t, source->text) == COMPOSE_ABSENT)
+        compose_error(t->c, source->at, "%s does not exist", source->text);
+    mount->must_exist = false;
+    if (!directory) {
+        mount->kind = MOUNT_KIND_CONTENT;
+        pack_from(t, mount, source->text);
+        return;
+    }
+    bool exists = type_of(t, directory->text) != COMPOSE_ABSENT;
+    const char *name = directory_volume(t, directory);
+
+    mount->kind = MOUNT_KIND_VOLUME;
+    mount->volume = bytes_str(name);
+    mount->subpath = bytes_str(below(directory->text, source->text));
+    mount->no_copy = true;
+    if (exists)
+        pack_from(t, mount, directory->text);
+    translation_note(t, "%s is the volume %s, %s", directory->text, name,
+                     exists ? "filled from the directory once, and again by each --sync"
+                            : "which starts empty because the path does not exist");
+}
+
+static bool is_engine_socket(const char *path)
+{
+    const char *name = strrchr(path, '/');
+
+    return name && (!strcmp(name, "/docker.sock") || !strcmp(name, "/podman.sock"));
+}
+
+static void mount_bind(struct mounting *m, const struct tree *item)
+{
+    struct translation *t = m->t;
+    const struct tree *source = tree_get(item, "source");
+
+    if (is_engine_socket(source->text)) {
+        translation_refuse(t, item, "volumes.source",
+                           "it mounts Docker's socket, and there is no Docker engine");
+        return;
+    }
+    if (source->base != TREE_ABSOLUTE && type_of(t, source->text) == COMPOSE_SPECIAL) {
+        translation_refuse(t, item, "volumes.source",
+                           "%s is not a readable file or directory, so it cannot be shipped",
+                           source->text);
+        return;
+    }
+    struct mount_spec *mount = add(m, MOUNT_KIND_HOST, tree_text(item, "target"));
+
+    if (!mount)
+        return;
+    mount->read_only = tree_true(item, "read_only");
+    mount->must_exist = !tree_get(item, "bind") || tree_is(item, "bind.create_host_path", "false");
+    if (source->base != TREE_ABSOLUTE) {
+        mount_local(t, mount, source);
+        return;
+    }
+    mount->host = bytes_str(scalars_path(t->mem, source->text, "."));
+    mount->options = bytes_str(tree_text(item, "bind.propagation"));
+    if (below(t->project->directory, source->text))
+        translation_note(t, "%s is a path on its host; a relative path would ship the local files",
+                         source->text);
+}
+
+/* ---- volumes ---- */
+
+static bool lends_volumes(const struct translation *t)
+{
+    const struct tree *service, *item;
+
+    TREE_EACH (service, tree_get(t->project->model, "services")) {
+        TREE_EACH (item, tree_get(service, "volumes_from")) {
+            if (bytes_equal_str(bytes_of(item->text, strcspn(item->text, ":")), t->service->key))
+                return true;
+        }
+    }
+    return false;
+}
+
+/* It belongs to the slot, unless another service mounts it by volumes_from. */
+static void make_anonymous(struct translation *t, struct mount_spec *mount)
+{
+    const char *name = name_from_path(t->mem, arena_str(t->mem, mount->at));
+
+    mount->kind = lends_volumes(t) ? MOUNT_KIND_VOLUME : MOUNT_KIND_SLOT;
+    mount->volume = bytes_str(
+        mount->kind == MOUNT_KIND_SLOT
+            ? arena_printf(t->mem, "anon.%s", name)
+            : arena_printf(t->mem, "%s_anon.%s.%s", t->project->name, t->service->key, name));
+}
+
+static void apply_driver_options(struct translation *t, struct mount_spec *mount,
+                                 const struct tree *options)
+{
+    const char *device = tree_text(options, "device"), *flags = tree_text(options, "o");
+    const char *listed = arena_printf(t->mem, ",%s,", flags);
+    bool bind = strstr(listed, ",bind,") || strstr(listed, ",rbind,");
+
+    if (options->count != 2u + (tree_get(options, "o") != NULL) || !*device ||
+        !tree_get(options, "type") || (bind && *device != '/')) {
+        translation_refuse(t, options, "volumes.driver_opts",
+                           "give type, o and device, and an absolute path for a bind mount");
+        return;
+    }
+    mount->volume = (struct bytes){0};
+    mount->must_exist = bind;
+    mount->kind = bind                                ? MOUNT_KIND_HOST
+                  : tree_is(options, "type", "tmpfs") ? MOUNT_KIND_TMPFS
+                                                      : MOUNT_KIND_DEVICE;
+    if (mount->kind != MOUNT_KIND_TMPFS)
+        mount->host = bytes_str(device);
+    if (mount->kind == MOUNT_KIND_DEVICE)
+        mount->type = bytes_str(tree_text(options, "type"));
+    if (!bind)
+        mount->options = bytes_str(flags);
+    mount->read_only |= strstr(listed, ",ro,") != NULL;
+}
+
+static bool is_per_replica(struct translation *t, const struct tree *volume)
+{
+    const struct tree *extension = tree_get(volume, "x-kith");
+    const struct tree *value = tree_get(extension, "per_replica");
+    bool on = false;
+
+    if (extension && (!value || extension->count != 1 || !scalars_bool(value->text, &on)))
+        compose_error(t->c, extension->key_at, "x-kith of a volume is {per_replica: true}");
+    return on;
+}
+
+static void mount_volume(struct mounting *m, const struct tree *item)
+{
+    struct translation *t = m->t;
+    const struct tree *volume =
+        tree_get(tree_get(t->project->model, "volumes"), tree_text(item, "source"));
+    const struct tree *driver = tree_get(volume, "driver");
+    struct mount_spec *mount = add(m, MOUNT_KIND_VOLUME, tree_text(item, "target"));
+
+    if (!mount)
+        return;
+    mount->read_only = tree_true(item, "read_only");
+    mount->no_copy = tree_true(item, "volume.nocopy");
+    mount->subpath = bytes_str(tree_text(item, "volume.subpath"));
+    mount->volume = bytes_str(tree_text(volume, "name"));
+    mount->must_exist = tree_true(volume, "external");
+    if (driver && strcmp(driver->text, "local") != 0)
+        translation_refuse(t, driver, "volumes.driver", "Kith has no Docker plugins");
+    if (!volume)
+        make_anonymous(t, mount);
+    else if (tree_get(volume, "driver_opts"))
+        apply_driver_options(t, mount, tree_get(volume, "driver_opts"));
+    else if (is_per_replica(t, volume))
+        mount->kind = MOUNT_KIND_SLOT;
+}
+
+static void mount_tmpfs(struct mounting *m, const struct tree *item)
+{
+    struct mount_spec *mount = add(m, MOUNT_KIND_TMPFS, tree_text(item, "target"));
+    long long size = tree_int(item, "tmpfs.size", 0), mode = tree_int(item, "tmpfs.mode", 0);
+    const char *options = size ? arena_printf(m->t->mem, ",size=%lld", size) : "";
+
+    if (mode)
+        options = arena_printf(m->t->mem, "%s,mode=%llo", options, mode);
+    if (!mount)
+        return;
+    mount->options = bytes_str(options + (*options == ','));
+    mount->read_only = tree_true(item, "read_only");
+}
+
+static void mount_item(struct mounting *m, const struct tree *item)
+{
+    if (*tree_text(item, "target") != '/')
+        compose_error(m->t->c, item->at, "volumes: the target must be an absolute path");
+    else if (tree_is(item, "type", "bind"))
+        mount_bind(m, item);
+    else if (tree_is(item, "type", "volume"))
+        mount_volume(m, item);
+    else if (tree_is(item, "type", "tmpfs"))
+        mount_tmpfs(m, item);
+    else
+        translation_refuse(m->t, item, "volumes.type", "use bind, volume or tmpfs");
+}
+
+static const struct service_spec *lender_of(const struct translation *t, const struct tree *item)
+{
+    return translation_spec_of(t,
+                               arena_str(t->mem, bytes_of(item->text, strcspn(item->text, ":"))));
+}
+
+static void mount_from(struct mounting *m, const struct tree *item)
+{
+    struct translation *t = m->t;
+    const struct service_spec *other = lender_of(t, item);
+
+    if (!other)
+        translation_refuse(t, item, "volumes_from", "name a service of this project");
+    for (uint32_t i = 0; other && i < other->container.mounts_n; i++) {
+        const struct mount_spec *lent = &other->container.mounts[i];
+        struct mount_spec *mount = lent->kind == MOUNT_KIND_TMPFS || lent->kind == MOUNT_KIND_SECRET
+                                       ? NULL
+                                       : add(m, lent->kind, arena_str(t->mem, lent->at));
+
+        if (!mount)
+            continue;
+        *mount = *lent;
+        mount->read_only |= strcmp(strchrnul(item->text, ':'), ":ro") == 0;
+        for (const struct local_mount *l = t->result->local; l; l = l->next) {
+            if (l->mount == lent)
+                pack_from(t, mount, l->path);
+        }
+    }
+}
+
+/* ---- secrets and configs ---- */
+
+static uint32_t owner_id(struct translation *t, const struct tree *use, const char *key)
+{
+    const char *text = tree_text(use, key);
+    char *end;
+    unsigned long id = strtoul(text, &end, 10);
+
+    if (*end || id >= UINT32_MAX)
+        compose_error(t->c, use->at, "%s must be a number", key);
+    return (uint32_t)id;
+}
+
+static struct bytes value_of(struct translation *t, const struct tree *declared)
+{
+    const struct tree *file = tree_get(declared, "file");
+    const struct tree *variable = tree_get(declared, "environment");
+    struct bytes value = bytes_str(tree_text(declared, "content"));
+
+    if (file)
+        (void)compose_read(t->c, &t->project->files, file->text, /* as_text= */ false, file->at,
+                           &value);
+    else if (variable && interpolate_lookup(&t->project->scope, variable->text))
+        value = bytes_str(interpolate_lookup(&t->project->scope, variable->text));
+    else if (variable)
+        compose_error(t->c, variable->at, "%s is not set: set it in the environment or in .env",
+                      variable->text);
+    if (value.len <= BUNDLE_ENTRY_VALUE_MAX)
+        return value;
+    compose_error(t->c, declared->key_at, "%s exceeds %d KiB: mount it as a file under volumes",
+                  declared->key, BUNDLE_ENTRY_VALUE_MAX / 1024);
+    return (struct bytes){0};
+}
+
+/* A config from a file is shipped like any file. Everything else may be secret, and goes into the bundle. */
+static void mount_file(struct mounting *m, const char *kind, const struct tree *use)
+{
+    struct translation *t = m->t;
+    const struct tree *declared =
+        tree_get(tree_get(t->project->model, kind), tree_text(use, "source"));
+    const char *target = tree_text(use, tree_get(use, "target") ? "target" : "source");
+    bool secret = strcmp(kind, "secrets") == 0;
+    struct mount_spec *mount =
+        add(m, MOUNT_KIND_SECRET, scalars_path(t->mem, secret ? "/run/secrets" : "/", target));
+
+    if (!mount) {
+        compose_error(t->c, use->at, "%s: another mount has the target %s", kind, target);
+        return;
+    }
+    mount->read_only = true;
+    mount->uid = owner_id(t, use, "uid");
+    mount->gid = owner_id(t, use, "gid");
+    mount->mode = (uint16_t)tree_int(use, "mode", 0);
+    if (tree_true(declared, "external")) {
+        char *name = arena_str(t->mem, bytes_str(tree_text(declared, "name")));
+
+        for (char *p = name; *p; p++) /* the names of Kith's secrets are DNS labels */
+            *p = (char)(isalnum((unsigned char)*p) ? tolower((unsigned char)*p) : '-');
+        mount->secret = bytes_str(name);
+    } else if (!secret && tree_get(declared, "file")) {
+        mount->kind = MOUNT_KIND_CONTENT;
+        pack_from(t, mount, tree_text(declared, "file"));
+    } else {
+        mount->secret =
+            bytes_str(arena_printf(t->mem, SEALED_FILE_PREFIX "%u", t->bundle->files_n));
+        m->files[t->bundle->files_n++] =
+            (struct bundle_entry){mount->secret, value_of(t, declared)};
+    }
+}
+
+/* ---- all of them ---- */
+
+static void mount_image_volumes(struct mounting *m)
+{
+    const struct image_facts *image = m->t->image;
+
+    for (uint32_t i = 0; image && i < image->volumes_n; i++) {
+        struct mount_spec *mount = add(m, MOUNT_KIND_SLOT, arena_str(m->t->mem, image->volumes[i]));
+
+        if (mount)
+            make_anonymous(m->t, mount);
+    }
+}
+
+static void settle_state(struct translation *t)
+{
+    bool cache = tree_is(t->service, "x-kith.data", "cache");
+
+    if (tree_find(t->service,
+                  "x-kith.data.copies")) /* the peer refuses what they would not cover */
+        return;
+    for (uint32_t i = 0; i < t->spec->container.mounts_n; i++) {
+        const struct mount_spec *mount = &t->spec->container.mounts[i];
+
+        if (mount->kind == MOUNT_KIND_VOLUME)
+            translation_note(t,
+                             "cannot fail over: it runs on the host of the volume " BYTES_FMT
+                             "; `x-kith: {data: {copies: 1}}` adds a standby",
+                             BYTES_ARG(mount->volume));
+        if (cache || (mount->kind != MOUNT_KIND_SLOT &&
+                      (mount->kind != MOUNT_KIND_HOST || mount->read_only)))
+            continue;
+        t->spec->data = DATA_KIND_STATE;
+        translation_note(
+            t,
+            "cannot fail over: " BYTES_FMT
+            " keeps data on its host; if the data may be lost, add `x-kith: {data: cache}`",
+            BYTES_ARG(mount->at));
+    }
+}
+
+static uint32_t count_mounts(const struct translation *t)
+{
+    static const char *const keys[] = {"volumes", "tmpfs", "secrets", "configs"};
+    uint32_t count = t->image ? t->image->volumes_n : 0;
+    const struct tree *item;
+
+    for (size_t i = 0; i < sizeof(keys) / sizeof(*keys); i++)
+        count += tree_count(tree_get(t->service, keys[i]));
+    TREE_EACH (item, tree_get(t->service, "volumes_from"))
+        count += lender_of(t, item) ? lender_of(t, item)->container.mounts_n : 0;
+    return count;
+}
+
+void translate_mounts(struct translation *t)
+{
+    uint32_t count = count_mounts(t);
+    const struct tree *item;
+
+    if (count > CONTAINER_SPEC_MOUNTS_MAX_ITEMS) {
+        compose_error(t->c, t->service->key_at, "%s: a service has at most %d mounts",
+                      t->service->key, CONTAINER_SPEC_MOUNTS_MAX_ITEMS);
+        return;
+    }
+    struct mounting m = {.t = t,
+                         .mounts = arena_array(t->mem, count, sizeof(*m.mounts)),
+                         .targets = tree_new(t->c, TREE_MAP, t->service->at),
+                         .files = arena_array(t->mem, count, sizeof(*m.files))};
+
+    TREE_EACH (item, tree_get(t->service, "volumes"))
+        mount_item(&m, item);
+    TREE_EACH (item, tree_get(t->service, "tmpfs")) {
+        size_t len = strcspn(item->text, ":");
+        struct mount_spec *mount =
+            add(&m, MOUNT_KIND_TMPFS, arena_str(t->mem, bytes_of(item->text, len)));
+
+        if (mount)
+            mount->options = bytes_str(item->text + len + (item->text[len] == ':'));
+        else
+            compose_error(t->c, item->at, "tmpfs: another mount has this target");
+    }
+    TREE_EACH (item, tree_get(t->service, "secrets"))
+        mount_file(&m, "secrets", item);
+    TREE_EACH (item, tree_get(t->service, "configs"))
+        mount_file(&m, "configs", item);
+    TREE_EACH (item, tree_get(t->service, "volumes_from"))
+        mount_from(&m, item);
+    mount_image_volumes(&m);
+    t->bundle->files = m.files;
+    t->spec->container.mounts = m.mounts;
+    t->spec->container.mounts_n = m.count;
+    settle_state(t);
+}

@@ -1,0 +1,246 @@
+/* Networks, names and ports. */
+#include "formats/compose/translation.h"
+
+#include "formats/compose/short_syntax.h"
+#include "lib/base/ascii.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define UNPUBLISHED (-1)
+
+/* ---- networks and names ---- */
+
+static void check_network(struct translation *t, const struct tree *network)
+{
+    const struct tree *driver = tree_get(network, "driver");
+    const struct tree *ipam = tree_find(network, "ipam.driver");
+
+    if (driver && strcmp(driver->text, "bridge") != 0 && strcmp(driver->text, "overlay") != 0)
+        translation_refuse(t, driver, "networks.driver",
+                           "use bridge or overlay, or network_mode: host");
+    if (ipam && strcmp(ipam->text, "default") != 0)
+        translation_refuse(t, ipam, "networks.ipam.driver", "Kith assigns the addresses");
+    if (tree_true(network, "enable_ipv6"))
+        translation_refuse(t, tree_get(network, "enable_ipv6"), "networks.enable_ipv6",
+                           "private networks have IPv4 only");
+    if (tree_is(network, "enable_ipv4", "false"))
+        translation_refuse(t, tree_get(network, "enable_ipv4"), "networks.enable_ipv4",
+                           "private networks have IPv4 only");
+}
+
+static struct network_use attach(struct translation *t, const struct tree *attachment)
+{
+    const struct tree *network = tree_get(tree_get(t->project->model, "networks"), attachment->key);
+    const struct tree *given = tree_get(attachment, "aliases"), *item;
+    struct bytes *aliases = arena_array(t->mem, tree_count(given) + 2, sizeof(*aliases));
+    struct network_use use = {.name = bytes_str(tree_text(network, "name")),
+                              .aliases = aliases,
+                              .internal = tree_true(network, "internal"),
+                              .external = tree_true(network, "external")};
+
+    check_network(t, network);
+    TREE_EACH (item, given)
+        aliases[use.aliases_n++] = bytes_str(item->text);
+    if (tree_get(t->service, "container_name"))
+        aliases[use.aliases_n++] = bytes_str(tree_text(t->service, "container_name"));
+    if (tree_get(t->service, "hostname"))
+        aliases[use.aliases_n++] = bytes_str(tree_text(t->service, "hostname"));
+    return use;
+}
+
+static void share_namespace(struct translation *t, const char *service)
+{
+    struct affinity_rule *with = arena_alloc(t->mem, sizeof(*with));
+
+    t->spec->network.mode = NETWORK_MODE_SERVICE;
+    t->spec->network.service = translation_full_name(t, service);
+    *with = (struct affinity_rule){AFFINITY_KIND_WITH, t->spec->network.service};
+    t->spec->affinity = with;
+    t->spec->affinity_n = 1;
+}
+
+static void translate_mode(struct translation *t, struct network_spec *network)
+{
+    const struct tree *mode = tree_get(t->service, "network_mode");
+    const struct tree *all = tree_get(t->service, "networks"), *item;
+    struct network_use *uses = arena_array(t->mem, tree_count(all), sizeof(*uses));
+
+    network->mode = NETWORK_MODE_PRIVATE;
+    network->networks = uses;
+    TREE_EACH (item, all)
+        uses[network->networks_n++] = attach(t, item);
+    if (!mode || strcmp(mode->text, "bridge") == 0 || strcmp(mode->text, "default") == 0)
+        return;
+    if (strcmp(mode->text, "host") == 0)
+        network->mode = NETWORK_MODE_HOST;
+    else if (strcmp(mode->text, "none") == 0)
+        network->mode = NETWORK_MODE_NONE;
+    else if (strncmp(mode->text, "service:", 8) == 0)
+        share_namespace(t, mode->text + 8);
+    else
+        translation_refuse(t, mode, "network_mode", "use host, none, bridge or service:NAME");
+}
+
+static void translate_names(struct translation *t, struct network_spec *network)
+{
+    const struct tree *all = tree_get(t->service, "links"), *item;
+    const struct tree *extra = tree_get(t->service, "extra_hosts");
+    struct pair *links = arena_array(t->mem, tree_count(all), sizeof(*links));
+    struct pair *hosts = arena_array(t->mem, tree_count(extra), sizeof(*hosts));
+
+    network->links = links;
+    TREE_EACH (item, all) {
+        size_t len = strcspn(item->text, ":");
+
+        if (item->text[len])
+            links[network->links_n++] = (struct pair){
+                bytes_str(item->text + len + 1),
+                translation_full_name(t, arena_str(t->mem, bytes_of(item->text, len)))};
+    }
+    t->spec->container.hosts = hosts;
+    TREE_EACH (item, extra) {
+        size_t len = strcspn(item->text, "=");
+
+        hosts[t->spec->container.hosts_n++] = (struct pair){
+            bytes_of(item->text, len), compose_literal(t->mem, bytes_str(item->text + len + 1))};
+    }
+    network->dns = translation_texts(t->mem, tree_get(t->service, "dns"), &network->dns_n);
+    network->dns_search =
+        translation_texts(t->mem, tree_get(t->service, "dns_search"), &network->dns_search_n);
+    network->dns_options =
+        translation_texts(t->mem, tree_get(t->service, "dns_opt"), &network->dns_options_n);
+}
+
+/* ---- published ports ---- */
+
+/* By --publish, where OLD=NEW wins over a rule for all ports. Returns a port, 0 for a free one, or UNPUBLISHED. */
+static long remap(struct translation *t, uint32_t port)
+{
+    long result = port;
+
+    for (uint32_t i = 0; i < t->options->publish.count; i++) {
+        const char *rule = t->options->publish.items[i];
+        char *end;
+        long number = strtol(rule, &end, 10);
+
+        if (*rule == '+' && !*end && number <= UINT16_MAX) {
+            t->remapped[i] = true;
+            result = port ? port + number : 0;
+        } else if (strcmp(rule, "auto") == 0 || strcmp(rule, "none") == 0) {
+            result = *rule == 'a' ? 0 : UNPUBLISHED;
+        } else if (port && number == port && *end == '=' && ascii_is_digit(end[1])) {
+            number = strtol(end + 1, &end, 10);
+            t->remapped[i] |= !*end;
+            return number;
+        }
+    }
+    return result;
+}
+
+/* False: it is not published. */
+static bool read_port(struct translation *t, const struct tree *item, struct published_port *ret)
+{
+    const char *published = tree_text(item, "published"), *address = tree_text(item, "host_ip");
+    int64_t target = tree_int(item, "target", 0);
+    uint32_t first = 0, last = 0;
+    bool valid = !*published || short_syntax_port_range(published, &first, &last);
+    long port = remap(t, first);
+
+    if (!valid || target < 1 || target > UINT16_MAX || port > UINT16_MAX) {
+        compose_error(t->c, item->at, "ports: a port is a number from 1 to 65535");
+        return false;
+    }
+    if (!tree_is(item, "protocol", "tcp") && !tree_is(item, "protocol", "udp")) {
+        translation_refuse(t, item, "ports.protocol", "use tcp or udp");
+        return false;
+    }
+    if (first != last)
+        translation_note(t, "of the ports %s the first is published, for all replicas", published);
+    *ret = (struct published_port){
+        .inside = (uint16_t)target,
+        .port = (uint16_t)port,
+        .protocol = tree_is(item, "protocol", "udp") ? PORT_PROTOCOL_UDP : PORT_PROTOCOL_TCP,
+        .address = bytes_str(strcmp(address, "0.0.0.0") == 0 ? "" : address),
+        .local = tree_is(item, "mode", "host")};
+    return port != UNPUBLISHED;
+}
+
+static bool continues(const struct published_port *range, const struct published_port *p)
+{
+    return range->port && p->port == range->port + range->more + 1 &&
+           p->inside == range->inside + range->more + 1 && p->protocol == range->protocol &&
+           p->local == range->local && bytes_equal(p->address, range->address);
+}
+
+static void translate_published(struct translation *t, struct network_spec *network)
+{
+    const struct tree *all = tree_get(t->service, "ports"), *item;
+    struct published_port *ports = arena_array(t->mem, tree_count(all), sizeof(*ports));
+    uint32_t n = 0;
+
+    if (all && network->mode == NETWORK_MODE_SERVICE)
+        compose_error(t->c, all->key_at,
+                      "publish these ports in the service whose network it shares");
+    else if (all && network->mode != NETWORK_MODE_PRIVATE)
+        translation_note(t, "ports has no effect with this network_mode, as in Docker");
+    if (network->mode != NETWORK_MODE_PRIVATE)
+        return;
+    TREE_EACH (item, all) {
+        if (!read_port(t, item, &ports[n]))
+            continue;
+        if (n && continues(&ports[n - 1], &ports[n]))
+            ports[n - 1].more++;
+        else
+            n++;
+    }
+    network->publish = ports;
+    network->publish_n = n;
+}
+
+/* ---- named ports ---- */
+
+/* Every port is reachable within a network. Only lookups, the mesh and the ingress need names for them. */
+static void name_port(struct translation *t, struct port_spec *ports, const char *text)
+{
+    char *end;
+    unsigned long number = strtoul(text, &end, 10);
+    uint32_t *n = &t->spec->ports_n;
+
+    if (!number || number > UINT16_MAX || (*end && strcmp(end, "/tcp") != 0) ||
+        *n == SERVICE_SPEC_PORTS_MAX_ITEMS)
+        return;
+    for (uint32_t i = 0; i < *n; i++) {
+        if (ports[i].inside == number)
+            return;
+    }
+    ports[(*n)++] = (struct port_spec){.name = bytes_str(arena_printf(t->mem, "p%lu", number)),
+                                       .inside = (uint16_t)number};
+}
+
+static void translate_named_ports(struct translation *t)
+{
+    struct port_spec *ports = arena_array(t->mem, SERVICE_SPEC_PORTS_MAX_ITEMS, sizeof(*ports));
+    const struct tree *item;
+
+    t->spec->ports = ports;
+    TREE_EACH (item, tree_get(t->service, "ports")) {
+        if (tree_is(item, "protocol", "tcp"))
+            name_port(t, ports, tree_text(item, "target"));
+    }
+    TREE_EACH (item, tree_get(t->service, "expose"))
+        name_port(t, ports, item->text);
+    for (uint32_t i = 0; t->image && i < t->image->ports_n; i++)
+        name_port(t, ports, arena_str(t->mem, t->image->ports[i]));
+}
+
+void translate_network(struct translation *t)
+{
+    struct network_spec *network = &t->spec->network;
+
+    translate_mode(t, network);
+    translate_names(t, network);
+    translate_published(t, network);
+    if (network->mode == NETWORK_MODE_PRIVATE)
+        translate_named_ports(t);
+}

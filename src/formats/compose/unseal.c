@@ -1,0 +1,96 @@
+#include "formats/compose/unseal.h"
+
+#include "lib/base/name_syntax.h"
+
+#include <string.h>
+
+static void append_literals(struct arena *mem, struct bytes *to, uint32_t *to_n,
+                            const struct bytes *words, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++)
+        to[(*to_n)++] = compose_literal(mem, words[i]);
+}
+
+/* Replaces the placeholders in a command line by the bundle's words. */
+static void expand(struct arena *mem, const struct bundle *b, const struct bytes **argv,
+                   uint32_t *argv_n)
+{
+    struct bytes *words = arena_array(
+        mem, *argv_n + b->entrypoint_n + b->command_n + b->healthcheck_n, sizeof(*words));
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < *argv_n; i++) {
+        struct bytes word = (*argv)[i];
+
+        if (i == 0 && b->entrypoint_n && bytes_equal_str(word, SEALED_ENTRYPOINT))
+            append_literals(mem, words, &count, b->entrypoint, b->entrypoint_n);
+        else if (i + 1 == *argv_n && bytes_equal_str(word, SEALED_COMMAND))
+            append_literals(mem, words, &count, b->command, b->command_n);
+        else if (*argv_n == 1 && bytes_equal_str(word, SEALED_HEALTHCHECK))
+            append_literals(mem, words, &count, b->healthcheck, b->healthcheck_n);
+        else
+            words[count++] = word;
+    }
+    *argv = words;
+    *argv_n = count;
+}
+
+static void add_variables(struct arena *mem, const struct bundle *b, struct service_spec *spec)
+{
+    struct pair *env = arena_array(mem, spec->env_n + b->env_n, sizeof(*env));
+
+    for (uint32_t i = 0; i < spec->env_n; i++)
+        env[i] = spec->env[i];
+    for (uint32_t i = 0; i < b->env_n; i++)
+        env[spec->env_n++] = (struct pair){b->env[i].name, compose_literal(mem, b->env[i].value)};
+    spec->env = env;
+}
+
+static void name_secrets(struct compose_context *c, struct service_spec *spec, struct tree *notes)
+{
+    struct mount_spec *mounts = arena_array(c->mem, spec->container.mounts_n, sizeof(*mounts));
+
+    for (uint32_t i = 0; i < spec->container.mounts_n; i++) {
+        struct mount_spec *m = &mounts[i];
+
+        *m = spec->container.mounts[i];
+        if (!bytes_starts(m->secret, bytes_str(SEALED_FILE_PREFIX)))
+            continue;
+        const char *at = arena_str(c->mem, m->at), *name = at + 1;
+
+        if (bytes_starts(m->at, bytes_str("/run/secrets/")))
+            name = at + strlen("/run/secrets/");
+        m->secret = stack_full_name(c->mem, spec->name, bytes_str(name));
+        const char *line = arena_printf(
+            c->mem,
+            BYTES_FMT ": the contents of %s are not in this file: run `kith secret set " BYTES_FMT
+                      "` first",
+            BYTES_ARG(spec->stack.service), at, BYTES_ARG(m->secret));
+
+        tree_append(c, notes, tree_scalar(c, TREE_TEXT, line, notes->at));
+    }
+    spec->container.mounts = mounts;
+}
+
+const struct tree *compose_unseal(struct translated *services, struct compose_context *c,
+                                  const char *directory)
+{
+    struct tree *notes = tree_new(c, TREE_LIST, (struct compose_at){0});
+    size_t len = strlen(directory);
+
+    for (const struct local_mount *l = services->local; l; l = l->next) {
+        bool below = strncmp(l->path, directory, len) == 0 && l->path[len] == '/';
+        struct bytes path = bytes_str(below ? arena_printf(c->mem, ".%s", l->path + len) : l->path);
+
+        *(l->mount->kind == MOUNT_KIND_CONTENT ? &l->mount->content : &l->mount->seed) = path;
+    }
+    for (uint32_t i = 0; i < services->count; i++) {
+        struct service_spec *spec = &services->specs[i];
+
+        expand(c->mem, &services->bundles[i], &spec->argv, &spec->argv_n);
+        expand(c->mem, &services->bundles[i], &spec->check.argv, &spec->check.argv_n);
+        add_variables(c->mem, &services->bundles[i], spec);
+        name_secrets(c, spec, notes);
+    }
+    return notes;
+}

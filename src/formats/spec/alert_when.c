@@ -1,0 +1,269 @@
+#include "formats/spec/alert_when.h"
+
+#include "core/wire/wire_metric.h"
+#include "formats/spec/units.h"
+#include "lib/base/ascii.h"
+#include "lib/base/nearest.h"
+#include "lib/base/time.h"
+
+#include <string.h>
+
+#define EXAMPLE "write for example errors > 5 % for 5m"
+#define FOR_MAX (7 * 24 * KITH_HOUR)
+#define ODD     "odd "
+
+/* The first of a name is what the name alone means. */
+static const struct {
+    const char *series;
+    enum figure_unit unit;
+} known[] = {
+    {"host/cpu", FIGURE_UNIT_PERCENT},
+    {"host/memory", FIGURE_UNIT_PERCENT},
+    {"host/disk", FIGURE_UNIT_PERCENT},
+    {"host/disk_free", FIGURE_UNIT_BYTES},
+    {"host/disk_full_in", FIGURE_UNIT_MS},
+    {"host/cpu_pressure", FIGURE_UNIT_PERCENT},
+    {"host/memory_pressure", FIGURE_UNIT_PERCENT},
+    {"host/io_pressure", FIGURE_UNIT_PERCENT},
+    {"host/net_in", FIGURE_UNIT_BYTES_PER_SECOND},
+    {"host/net_out", FIGURE_UNIT_BYTES_PER_SECOND},
+    {"kith/lookups", FIGURE_UNIT_PER_SECOND},
+    {"kith/commands", FIGURE_UNIT_COUNT},
+    {"kith/unstored", FIGURE_UNIT_COUNT},
+    {"kith/clock_off", FIGURE_UNIT_MS},
+    {"kith/certificate_left", FIGURE_UNIT_MS},
+    {"kith/mesh_out", FIGURE_UNIT_COUNT},
+    {"kith/network_out", FIGURE_UNIT_COUNT},
+    {"kith/ports_taken", FIGURE_UNIT_COUNT},
+    {"kith/no_majority", FIGURE_UNIT_COUNT},
+    {"kith/ingress_certificate_bad", FIGURE_UNIT_COUNT},
+    {"kith/audit_unwritten", FIGURE_UNIT_COUNT},
+    {"kith/cpu", FIGURE_UNIT_PERCENT},
+    {"kith/memory", FIGURE_UNIT_BYTES},
+    {"instance/*/*/restarts", FIGURE_UNIT_COUNT},
+    {"instance/*/*/checks", FIGURE_UNIT_PERCENT},
+    {"instance/*/*/check_latency", FIGURE_UNIT_MS},
+    {"instance/*/*/requests", FIGURE_UNIT_PER_SECOND},
+    {"instance/*/*/errors", FIGURE_UNIT_PERCENT},
+    {"instance/*/*/latency_p50", FIGURE_UNIT_MS},
+    {"instance/*/*/latency_p95", FIGURE_UNIT_MS},
+    {"instance/*/*/latency_p99", FIGURE_UNIT_MS},
+    {"instance/*/*/cpu", FIGURE_UNIT_PERCENT},
+    {"instance/*/*/memory", FIGURE_UNIT_BYTES},
+    {"service/*/missing", FIGURE_UNIT_COUNT},
+    {"service/*/healthy", FIGURE_UNIT_COUNT},
+    {"service/*/wanted", FIGURE_UNIT_COUNT},
+    {"service/*/trial_withdrawn", FIGURE_UNIT_COUNT},
+    {"service/*/https_left", FIGURE_UNIT_MS},
+    {"service/*/https_used", FIGURE_UNIT_PERCENT},
+    {"service/*/shared_user", FIGURE_UNIT_COUNT},
+    {"service/*/backup_age", FIGURE_UNIT_MS},
+    {"service/*/backup_failed", FIGURE_UNIT_COUNT},
+    {"service/*/backup_overdue", FIGURE_UNIT_COUNT},
+    {"service/*/growing", FIGURE_UNIT_COUNT},
+    {"receiver/*/failing", FIGURE_UNIT_COUNT},
+    {"queue/*/waiting", FIGURE_UNIT_COUNT},
+    {"queue/*/taken", FIGURE_UNIT_COUNT},
+    {"queue/*/dead", FIGURE_UNIT_COUNT},
+    {"queue/*/bytes", FIGURE_UNIT_BYTES},
+    {"queue/*/in", FIGURE_UNIT_PER_SECOND},
+    {"stream/*/messages", FIGURE_UNIT_COUNT},
+    {"stream/*/dead", FIGURE_UNIT_COUNT},
+    {"stream/*/bytes", FIGURE_UNIT_BYTES},
+    {"stream/*/in", FIGURE_UNIT_PER_SECOND},
+    {"instance/*/*/connections", FIGURE_UNIT_COUNT},
+    {"instance/*/*/store", FIGURE_UNIT_BYTES},
+    {"instance/*/*/store_used", FIGURE_UNIT_PERCENT},
+    {"instance/*/*/left_out", FIGURE_UNIT_COUNT},
+    {"member/*/gone", FIGURE_UNIT_COUNT},
+    {"member/*/audit_broken", FIGURE_UNIT_COUNT},
+    {"realm/*/behind", FIGURE_UNIT_MS},
+    {"volume/*/copy_age", FIGURE_UNIT_MS},
+    {"volume/*/degraded", FIGURE_UNIT_COUNT},
+    {"volume/*/unavailable", FIGURE_UNIT_COUNT},
+};
+#define KNOWN (sizeof(known) / sizeof(known[0]))
+
+/* The history does not have these: nobody knows what they are usually like. */
+static const char *const not_kept[] = {
+    "host/disk_full_in",         "kith/unstored",           "kith/clock_off",
+    "kith/certificate_left",     "kith/mesh_out",           "kith/ingress_certificate_bad",
+    "service/*/missing",         "service/*/healthy",       "service/*/wanted",
+    "service/*/trial_withdrawn", "member/*/gone",           "realm/*/behind",
+    "kith/audit_unwritten",      "member/*/audit_broken",   "service/*/growing",
+    "kith/network_out",          "kith/ports_taken",        "kith/no_majority",
+    "service/*/https_left",      "service/*/https_used",    "service/*/shared_user",
+    "service/*/backup_age",      "service/*/backup_failed", "service/*/backup_overdue",
+    "volume/*/copy_age",         "volume/*/degraded",       "volume/*/unavailable"};
+
+/* ---- words ---- */
+
+static bool is_blank(uint8_t c)
+{
+    return c == ' ' || c == '\t' || c == '\n' || c == '\r';
+}
+
+static struct bytes trim(struct bytes b)
+{
+    return ascii_trim(b, " \t\n\r");
+}
+
+/* What stands in front of the last ` for `, and behind it. */
+static bool split_for(struct bytes *text, struct bytes *ret_for)
+{
+    for (size_t i = text->len; i-- > 0;) {
+        struct bytes rest = bytes_of(text->data + i, text->len - i);
+
+        if (rest.len < 5 || !is_blank(rest.data[0]) || memcmp(rest.data + 1, "for", 3) != 0 ||
+            !is_blank(rest.data[4]))
+            continue;
+        *ret_for = trim(bytes_of(rest.data + 4, rest.len - 4));
+        text->len = i;
+        return true;
+    }
+    return false;
+}
+
+/* ---- the figure ---- */
+
+static const char *name_of(size_t i)
+{
+    return strrchr(known[i].series, '/') + 1;
+}
+
+static unsigned parts(struct bytes series)
+{
+    unsigned n = 1;
+
+    for (size_t i = 0; i < series.len; i++)
+        n += series.data[i] == '/';
+    return n;
+}
+
+/* The same kind of thing, as many parts, the same figure: whatever stands between. */
+static bool is_of_kind(struct bytes series, size_t i)
+{
+    struct bytes pattern = bytes_str(known[i].series), figure = bytes_str(name_of(i));
+    size_t kind = (size_t)(strchr(known[i].series, '/') - known[i].series) + 1;
+
+    return series.len > kind + figure.len - 1 && memcmp(series.data, pattern.data, kind) == 0 &&
+           parts(series) == parts(pattern) &&
+           bytes_equal(bytes_of(series.data + series.len - figure.len, figure.len), figure) &&
+           series.data[series.len - figure.len - 1] == '/';
+}
+
+static const char *read_figure(struct bytes text, struct alert_rule *ret, struct arena *mem)
+{
+    const char *names[KNOWN];
+    bool whole = text.len && memchr(text.data, '/', text.len);
+
+    if (text.len > ALERT_RULE_SERIES_MAX)
+        return "the metric name is too long";
+    for (size_t i = 0; i < KNOWN; i++) {
+        names[i] = whole ? known[i].series : name_of(i);
+        if (whole ? !is_of_kind(text, i) : !bytes_equal_str(text, names[i]))
+            continue;
+        ret->series = whole ? text : bytes_str(known[i].series);
+        ret->unit = known[i].unit;
+        return NULL;
+    }
+    const char *near = text.len ? nearest(text, names, KNOWN) : NULL;
+
+    if (near)
+        return arena_printf(mem, "there is no metric " BYTES_FMT "; did you mean %s?",
+                            BYTES_ARG(text), near);
+    return arena_printf(mem, "there is no metric '" BYTES_FMT "'; %s", BYTES_ARG(text), EXAMPLE);
+}
+
+/* ---- the value ---- */
+
+static struct bytes without_end(struct bytes text, const char *end)
+{
+    size_t len = strlen(end);
+
+    if (text.len > len && memcmp(text.data + text.len - len, end, len) == 0)
+        text.len -= len;
+    return trim(text);
+}
+
+static const char *read_value(struct bytes text, struct alert_rule *ret)
+{
+    int64_t us = 0;
+
+    switch (ret->unit) {
+    case FIGURE_UNIT_PERCENT:
+        return units_millis(without_end(text, "%"), &ret->value) ? "write a percentage, such as 5 %"
+                                                                 : NULL;
+    case FIGURE_UNIT_MS: /* in thousandths */
+        if (units_duration_us(text, &us) || us < 0)
+            return "write a duration, such as 200ms or 3d";
+        ret->value = (uint64_t)us;
+        return NULL;
+    case FIGURE_UNIT_BYTES:
+    case FIGURE_UNIT_BYTES_PER_SECOND:
+        return units_size_bytes(without_end(text, "/s"), &ret->value) ? "write a size, such as 2GiB"
+                                                                      : NULL;
+    case FIGURE_UNIT_COUNT:
+    case FIGURE_UNIT_PER_SECOND:
+        break;
+    }
+    return units_millis(without_end(text, "/s"), &ret->value) ? "write a number, such as 3" : NULL;
+}
+
+/* ---- odd FIGURE ---- */
+
+static bool is_kept(struct bytes series)
+{
+    for (size_t i = 0; i < sizeof(not_kept) / sizeof(not_kept[0]); i++) {
+        if (metric_matches(bytes_str(not_kept[i]), series))
+            return false;
+    }
+    return true;
+}
+
+/* It is a figure of its own, above 0 while that one is odd. */
+static const char *read_odd(struct bytes text, struct alert_rule *ret, struct arena *mem)
+{
+    const char *wrong = read_figure(text, ret, mem);
+    struct bytes series = ret->series;
+    size_t at = series.len;
+
+    if (wrong)
+        return wrong;
+    if (!is_kept(series))
+        return arena_printf(
+            mem, "the history does not record " BYTES_FMT ", so anomalies cannot be detected",
+            BYTES_ARG(series));
+    while (series.data[at - 1] != '/')
+        at--;
+    ret->series = bytes_str(arena_printf(mem, "%.*s" METRIC_ANOMALY "%.*s", (int)at,
+                                         (const char *)series.data, (int)(series.len - at),
+                                         (const char *)series.data + at));
+    ret->unit = FIGURE_UNIT_COUNT;
+    return ret->series.len > ALERT_RULE_SERIES_MAX ? "the metric name is too long" : NULL;
+}
+
+const char *alert_when_read(struct bytes text, struct alert_rule *ret, struct arena *mem)
+{
+    struct bytes rest = trim(text), lasts;
+    int64_t for_us = 0;
+    size_t at = 0;
+
+    ret->when = rest;
+    if (split_for(&rest, &lasts) &&
+        (units_duration_us(lasts, &for_us) || for_us < 0 || for_us > FOR_MAX))
+        return "for: write a duration of up to 7d, such as 5m";
+    ret->for_ms = (uint32_t)(for_us / KITH_MS);
+    if (bytes_starts(rest, bytes_str(ODD)))
+        return read_odd(trim(bytes_of(rest.data + strlen(ODD), rest.len - strlen(ODD))), ret, mem);
+    while (at < rest.len && rest.data[at] != '<' && rest.data[at] != '>')
+        at++;
+    if (at == rest.len)
+        return "the condition has no < or >; " EXAMPLE;
+    if (at + 1 < rest.len && rest.data[at + 1] == '=')
+        return "only < and > are supported";
+    ret->below = rest.data[at] == '<';
+    const char *wrong = read_figure(trim(bytes_of(rest.data, at)), ret, mem);
+
+    return wrong ? wrong : read_value(trim(bytes_of(rest.data + at + 1, rest.len - at - 1)), ret);
+}

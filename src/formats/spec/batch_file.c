@@ -1,0 +1,390 @@
+#include "formats/spec/batch_file.h"
+
+#include "formats/spec/schema.h"
+#include "formats/spec/service_file.h"
+#include "lib/base/name_index.h"
+#include "lib/base/nearest.h"
+
+#define DEADLINE_MAX_MS (UINT64_C(7) * 24 * 3600 * 1000)
+#define AFTER_MAX       BATCH_STEP_AFTER_MAX_ITEMS
+
+/* A command as it is written. */
+struct written {
+    const struct yaml_node *node, *apply;
+    struct bytes name, expect, undo, path;
+    const struct bytes *after;
+    uint32_t after_n, deadline_ms;
+    struct change change;
+    struct batch_step step;
+    const struct written **before; /* the commands that step.after names */
+    bool listed;
+};
+
+struct head {
+    struct bytes name, cause;
+    enum on_failure on_failure;
+    uint32_t deadline_ms;
+    const struct yaml_node *commands;
+};
+
+static void keep_node(struct schema_context *c, const struct schema_key *key,
+                      const struct yaml_node *node, void *field)
+{
+    (void)c;
+    (void)key;
+    *(const struct yaml_node **)field = node;
+}
+
+#define AT(field) .offset = offsetof(struct written, field)
+#define OF_SERVICE(verb)                                                                           \
+    {                                                                                              \
+        .name = #verb, .example = #verb ": web", .type = SCHEMA_NAME, AT(change.service)           \
+    }
+#define OF_HOST(verb)                                                                              \
+    {                                                                                              \
+        .name = #verb, .example = #verb ": h2", .type = SCHEMA_TEXT, .max = CHANGE_NODE_MAX,       \
+        AT(change.node)                                                                            \
+    }
+#define SWITCH(flag)                                                                               \
+    {                                                                                              \
+        .name = #flag, .example = #flag ": true", .type = SCHEMA_BOOL, AT(change.flag)             \
+    }
+
+static const struct schema_key command_keys[] = {
+    {.name = "name", .example = "name: db", .type = SCHEMA_NAME, AT(name)},
+    {.name = "apply",
+     .example = "apply: web.yaml",
+     .type = SCHEMA_CUSTOM,
+     .read = keep_node,
+     AT(apply)},
+    OF_SERVICE(scale),
+    OF_SERVICE(start),
+    OF_SERVICE(stop),
+    OF_SERVICE(restart),
+    OF_SERVICE(rollback),
+    OF_SERVICE(rename),
+    OF_SERVICE(rm),
+    OF_HOST(drain),
+    OF_HOST(undrain),
+    {.name = "undo", .example = "undo: ID", .type = SCHEMA_TEXT, .max = 64, AT(undo)},
+    {.name = "count",
+     .example = "count: 3",
+     .type = SCHEMA_U32,
+     .max = SERVICE_FILE_MAX_COUNT,
+     AT(change.count)},
+    {.name = "to", .example = "to: shop", .type = SCHEMA_NAME, AT(change.name)},
+    SWITCH(cascade),
+    SWITCH(force),
+    SWITCH(purge),
+    {.name = "after",
+     .example = "after: [db]",
+     .type = SCHEMA_TEXTS,
+     .max = BATCH_STEP_AFTER_MAX,
+     .max_items = AFTER_MAX,
+     .offset_n = offsetof(struct written, after_n),
+     AT(after)},
+    {.name = "expect", .example = "expect: none", .type = SCHEMA_TEXT, .max = 64, AT(expect)},
+    {.name = "deadline",
+     .example = "deadline: 5m",
+     .type = SCHEMA_DURATION_MS,
+     .min = 1,
+     .max = DEADLINE_MAX_MS,
+     AT(deadline_ms)},
+};
+static const struct schema command_schema = {"a command", "", command_keys,
+                                             SCHEMA_COUNT(command_keys)};
+
+static const struct schema_choice failures[] = {{"undo", ON_FAILURE_UNDO, false},
+                                                {"stop", ON_FAILURE_STOP, false},
+                                                {"continue", ON_FAILURE_CONTINUE, false},
+                                                {0}};
+
+static const struct schema_key head_keys[] = {
+    {.name = "batch",
+     .example = "batch: release-7",
+     .type = SCHEMA_TEXT,
+     .max = SUBMIT_BATCH_NAME_MAX,
+     .offset = offsetof(struct head, name)},
+    {.name = "on_failure",
+     .example = "on_failure: stop",
+     .type = SCHEMA_CHOICE,
+     .choices = failures,
+     .offset = offsetof(struct head, on_failure)},
+    {.name = "deadline",
+     .example = "deadline: 10m",
+     .type = SCHEMA_DURATION_MS,
+     .min = 1,
+     .max = DEADLINE_MAX_MS,
+     .offset = offsetof(struct head, deadline_ms)},
+    {.name = "cause",
+     .example = "cause: ID",
+     .type = SCHEMA_TEXT,
+     .max = 64,
+     .offset = offsetof(struct head, cause)},
+    {.name = "commands",
+     .example = "commands: [{scale: web, count: 3}]",
+     .type = SCHEMA_CUSTOM,
+     .read = keep_node,
+     .required = true,
+     .offset = offsetof(struct head, commands)},
+};
+static const struct schema head_schema = {"a batch", "", head_keys, SCHEMA_COUNT(head_keys)};
+
+/* ---- one command ---- */
+
+#define KIND(name) (1u << COMMAND_KIND_##name)
+
+static const uint32_t verbs = KIND(APPLY) | KIND(SCALE) | KIND(START) | KIND(STOP) | KIND(RESTART) |
+                              KIND(ROLLBACK) | KIND(RENAME) | KIND(RM) | KIND(DRAIN) |
+                              KIND(UNDRAIN) | KIND(UNDO);
+
+/* Keys that go with some verbs only. */
+static const struct {
+    const char *key;
+    uint32_t verbs;
+    bool required;
+} options[] = {{"count", KIND(SCALE), true},
+               {"to", KIND(RENAME), true},
+               {"cascade", KIND(STOP) | KIND(RM), false},
+               {"force", KIND(RM) | KIND(UNDO), false},
+               {"purge", KIND(RM), false},
+               {"expect", ~(KIND(DRAIN) | KIND(UNDRAIN) | KIND(UNDO)), false}};
+
+/* False: it has none, or several. */
+static bool find_verb(struct schema_context *c, struct written *w)
+{
+    uint32_t found = 0;
+
+    for (uint32_t kind = 0; kind < 32; kind++) {
+        if (verbs & (1u << kind) && yaml_get(w->node, command_kind_name((enum command_kind)kind))) {
+            w->change.kind = (enum command_kind)kind;
+            found++;
+        }
+    }
+    if (found != 1)
+        spec_error(c->errors, w->node->at,
+                   "a command needs exactly one of apply, scale, start, stop, restart, rollback, "
+                   "rename, rm, drain, undrain and undo");
+    return found == 1;
+}
+
+static void check_options(struct schema_context *c, const struct written *w)
+{
+    const char *verb = command_kind_name(w->change.kind);
+
+    for (size_t k = 0; k < sizeof(options) / sizeof(options[0]); k++) {
+        const struct yaml_node *given = yaml_get(w->node, options[k].key);
+        bool belongs = options[k].verbs & (1u << w->change.kind);
+
+        if (given && !belongs)
+            spec_error(c->errors, given->key_at, "%s cannot be used with %s: remove it",
+                       options[k].key, verb);
+        else if (!given && belongs && options[k].required)
+            spec_error(c->errors, w->node->at, "%s also needs `%s:`", verb, options[k].key);
+    }
+}
+
+static void read_id(struct schema_context *c, const struct yaml_node *map, const char *key,
+                    struct bytes text, struct ulid *ret)
+{
+    if (text.len && ulid_parse(ret, text))
+        spec_error(c->errors, yaml_get(map, key)->at,
+                   "%s: must be a command ID of 26 characters, as `kith commands` prints it", key);
+}
+
+static void read_apply(struct schema_context *c, struct written *w)
+{
+    struct yaml_node one = *w->apply;
+    struct service_file file = {0};
+
+    one.next = NULL;
+    if (one.kind == YAML_TEXT && one.text.len)
+        w->path = one.text;
+    else if (one.kind == YAML_MAP || one.count)
+        service_file_read_nodes(&file, one.kind == YAML_MAP ? &one : one.items, c->mem, c->errors);
+    else
+        spec_error(c->errors, one.at, "apply: write the path of a service file, or a service");
+    w->step.specs = file.specs;
+    w->step.specs_n = file.count;
+}
+
+bool batch_file_expect(struct batch_step *step, struct bytes text)
+{
+    step->expects = true;
+    return bytes_equal_str(text, "none") || ulid_parse(&step->version, text) == 0;
+}
+
+static void read_command(struct schema_context *c, struct written *w)
+{
+    if (w->node->kind != YAML_MAP) {
+        spec_error(c->errors, w->node->at,
+                   "a command must be a map of keys, such as {scale: web, count: 3}");
+        return;
+    }
+    schema_read(c, &command_schema, w->node, w);
+    if (!find_verb(c, w))
+        return;
+    check_options(c, w);
+    read_id(c, w->node, "undo", w->undo, &w->change.command);
+    w->step = (struct batch_step){.name = w->name, .deadline_ms = w->deadline_ms};
+    if (w->expect.len && !batch_file_expect(&w->step, w->expect))
+        spec_error(c->errors, yaml_get(w->node, "expect")->at,
+                   "expect: write the version that `kith service NAME` prints, or none");
+    if (w->change.kind != COMMAND_KIND_APPLY)
+        w->step.change = &w->change;
+    else if (w->apply)
+        read_apply(c, w);
+    else
+        spec_error(c->errors, w->node->at, "apply: write the path of a service file, or a service");
+}
+
+/* ---- what depends on what ---- */
+
+static void refuse_after(struct schema_context *c, const struct written *all, uint32_t n,
+                         const struct written *w, struct bytes name)
+{
+    const char **names = arena_array(c->mem, n, sizeof(*names));
+
+    for (uint32_t k = 0; k < n; k++)
+        names[k] = arena_str(c->mem, all[k].name);
+    const char *near = nearest(name, names, n);
+
+    spec_error(c->errors, yaml_get(w->node, "after")->at,
+               "after: no command has `name: " BYTES_FMT "`%s%s%s", BYTES_ARG(name),
+               near && *near ? "; did you mean " : "", near ? near : "", near && *near ? "?" : "");
+}
+
+/* Each is the name of a command of the batch, or the id of another one. */
+static void read_after(struct schema_context *c, const struct written *all, uint32_t n,
+                       const struct name_index *names, struct written *w)
+{
+    struct bytes *after = arena_array(c->mem, w->after_n, sizeof(*after));
+    struct ulid *depends = arena_array(c->mem, w->after_n, sizeof(*depends));
+
+    w->step.after = after;
+    w->step.depends = depends;
+    w->before = arena_array(c->mem, w->after_n, sizeof(const struct written *));
+    if (w->name.len && name_index_find(names, w->name) != w)
+        spec_error(c->errors, w->node->at, "name: " BYTES_FMT " is used twice", BYTES_ARG(w->name));
+    for (uint32_t k = 0; k < w->after_n; k++) {
+        w->before[w->step.after_n] = name_index_find(names, w->after[k]);
+        if (w->before[w->step.after_n])
+            after[w->step.after_n++] = w->after[k];
+        else if (ulid_parse(&depends[w->step.depends_n], w->after[k]) == 0)
+            w->step.depends_n++;
+        else
+            refuse_after(c, all, n, w, w->after[k]);
+    }
+}
+
+/* One that it waits for and that is not listed yet; n: none. */
+static uint32_t waits_for(const struct written *all, uint32_t n, const struct written *w)
+{
+    for (uint32_t k = 0; k < w->step.after_n; k++) {
+        if (!w->before[k]->listed)
+            return (uint32_t)(w->before[k] - all);
+    }
+    return n;
+}
+
+/* Each that is left waits for another one, so whoever follows them gets into a circle. */
+static void refuse_circle(struct schema_context *c, const struct written *all, uint32_t n)
+{
+    struct buf names = {0};
+    uint32_t first = 0;
+
+    while (all[first].listed)
+        first++;
+    for (uint32_t k = 0; k < n; k++)
+        first = waits_for(all, n, &all[first]);
+    uint32_t at = first;
+
+    do {
+        buf_printf(&names, BYTES_FMT " after ", BYTES_ARG(all[at].name));
+        at = waits_for(all, n, &all[at]);
+    } while (at != first);
+    spec_error(c->errors, all[first].node->at, "these commands wait for each other: %s" BYTES_FMT,
+               buf_cstr(&names), BYTES_ARG(all[first].name));
+    buf_deinit(&names);
+}
+
+static void put_in_order(struct schema_context *c, struct written *all, uint32_t n,
+                         struct batch_file *ret)
+{
+    struct bytes *paths = arena_array(c->mem, n, sizeof(*paths));
+
+    ret->batch.steps = ret->steps = arena_array(c->mem, n, sizeof(*ret->steps));
+    ret->paths = paths;
+    for (uint32_t first = 0; ret->batch.steps_n < n;) {
+        while (all[first].listed)
+            first++;
+        uint32_t k = first;
+
+        while (k < n && (all[k].listed || waits_for(all, n, &all[k]) < n))
+            k++;
+        if (k == n) {
+            refuse_circle(c, all, n);
+            return;
+        }
+        all[k].listed = true;
+        paths[ret->batch.steps_n] = all[k].path;
+        ret->steps[ret->batch.steps_n++] = all[k].step;
+    }
+}
+
+/* ---- the file ---- */
+
+static void read_commands(struct schema_context *c, const struct yaml_node *list,
+                          struct batch_file *ret)
+{
+    if (list->kind != YAML_LIST || !list->count || list->count > SUBMIT_BATCH_STEPS_MAX_ITEMS) {
+        spec_error(c->errors, list->at, "commands: write a list of 1 to %d commands",
+                   SUBMIT_BATCH_STEPS_MAX_ITEMS);
+        return;
+    }
+    struct written *all = arena_array(c->mem, list->count, sizeof(*all));
+    struct name_index names = {0};
+    uint32_t n = 0;
+
+    for (const struct yaml_node *item = list->items; item; item = item->next) {
+        all[n].node = item;
+        read_command(c, &all[n]);
+        (void)name_index_add(&names, all[n].name, &all[n], c->mem);
+        n++;
+    }
+    for (uint32_t k = 0; k < n && !c->errors->count; k++)
+        read_after(c, all, n, &names, &all[k]);
+    if (!c->errors->count)
+        put_in_order(c, all, n, ret);
+}
+
+int batch_file_read(void *ret, struct bytes text, struct arena *mem, struct spec_errors *errors)
+{
+    struct schema_context c = {.mem = mem, .errors = errors, .prefix = ""};
+    struct batch_file *file = ret;
+    struct yaml_node *document;
+    struct head head = {0};
+    int result = yaml_parse(&document, text, mem, errors);
+
+    *file = (struct batch_file){0};
+    if (result)
+        return result;
+    if (document && document->kind == YAML_MAP && yaml_get(document, "service")) {
+        spec_error(errors, document->at, "this is a service file: use `kith apply`");
+        return SPEC_BAD;
+    }
+    if (!document || document->kind != YAML_MAP || document->next) {
+        spec_error(errors, document ? document->at : (struct spec_at){0},
+                   "a batch must be one map of keys; begin with commands:");
+        return SPEC_BAD;
+    }
+    schema_read(&c, &head_schema, document, &head);
+    file->batch = (struct submit_batch){
+        .name = head.name, .on_failure = head.on_failure, .deadline_ms = head.deadline_ms};
+    read_id(&c, document, "cause", head.cause, &file->batch.cause);
+    if (head.commands)
+        read_commands(&c, head.commands, file);
+    else if (!errors->count)
+        spec_error(errors, document->at, "the batch has no commands");
+    return errors->count ? SPEC_BAD : 0;
+}

@@ -1,0 +1,35 @@
+#ifndef KITH_SPEC_BATCH_FILE_H
+#define KITH_SPEC_BATCH_FILE_H
+/*
+ * Batch files: commands that depend on each other, in one YAML document.
+ *
+ *     batch: release-7               a label for users; optional
+ *     on_failure: undo               all or nothing, the default; or stop, continue
+ *     deadline: 10m                  default 1h; a command may have its own
+ *     cause: ID                      the command that led to this batch
+ *     commands:
+ *       - {name: db, apply: db.yaml}             a service file next to this one; a service, or a list of services
+ *       - {scale: api, count: 5, after: [db]}    after: names of this batch, in any order, or ids of other commands
+ *       - {rename: api, to: shop, expect: ID}    expect: the version that its service has to have, or none
+ *       - {rm: old, cascade: true}               also force, purge
+ *
+ * The other commands are start, stop, restart, rollback, drain, undrain and undo. The commands are returned in
+ * dependency order, and otherwise in the order of the file.
+ */
+#include "core/wire/gen/batch.h"
+#include "formats/spec/errors.h"
+
+struct batch_file {
+    struct submit_batch batch;
+    struct batch_step *steps; /* those of `batch` */
+    const struct bytes *
+        paths; /* for each step: the service file that its specs are yet to be read from, or empty */
+};
+
+/* A spec_reader for a struct batch_file, all of which lives in `mem`. */
+int batch_file_read(void *ret, struct bytes text, struct arena *mem, struct spec_errors *errors);
+
+/* What a command can expect of its service: a version, or `none`. False: it is neither. */
+bool batch_file_expect(struct batch_step *step, struct bytes text);
+
+#endif

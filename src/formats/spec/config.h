@@ -1,0 +1,144 @@
+#ifndef KITH_SPEC_CONFIG_H
+#define KITH_SPEC_CONFIG_H
+/*
+ * kithd's configuration file: one YAML document in which every flag is a key. Flags take precedence over the file. An
+ * empty file is valid and sets nothing.
+ *
+ *     data: /var/lib/kith
+ *     name: host-1
+ *     bind: 10.0.0.1                        or [10.0.0.1, "ws://10.0.0.1", "ipc:///run/kith/peer"]
+ *     advertise: 203.0.113.7                or a list, the preferred address first
+ *     seed: [10.0.0.2, "10.0.0.3:5488"]     or one address
+ *     token: /etc/kith/token
+ *     tag: {zone: eu, disk: ssd}
+ *     profile: lan                          or wan
+ *     conflicts: 24h                        how long overwritten concurrent values are kept
+ *     horizon: 30d                          a host that is dead this long is forgotten; the same on every host
+ *     vote-away: 15m                        a host that is away this long has no vote until it returns; likewise
+ *     back-within: 60s                      how soon other hosts expect this daemon back after SIGTERM
+ *     fold: 16MiB                           the size at which the write-ahead log is checkpointed
+ *     stream-rate: 64MiB                    per second, for data transfers to other hosts
+ *     image-size: 10GiB                     the maximum size of a container's image
+ *     hook: /etc/kith/remediate             the program that remediation workflows run on this host
+ *     devices: gpu=4:A100                   what services may request as resources.devices
+ *     reserve: "cpu=0.5,memory=1GiB"        resources that are kept free of services; also disk=SIZE
+ *     overcommit: cpu=1.5                   services may request this multiple of the capacity; also memory, disk
+ *     messages: on                          this host may run the message bus; or
+ *                                           [mqtt, websocket], to enable these protocols too
+ *     insecure: false
+ *     port-base: 5484
+ *     ports: 20000-29999                    assigned to services
+ *     network-range: 10.72.0.0/14           of the private networks, the same on every host
+ *     network-port: 5482                    UDP, for WireGuard
+ *     network-mtu: 1420                     of the private networks
+ *     user: nobody                          the default user of services
+ *     lookup: /run/kith/lookup              where applications look services up
+ *     lookup-group: apps                    who may look them up; default: all users of the host
+ *     http: 10.0.0.1:5486                   or a list; none: no HTTP
+ *     http-name: kith.example.com           or a list: accepted names, in addition to the host's own
+ *     datacenter: kith                      the cluster's name for Consul's clients
+ *     check-scripts: false                  checks of registrations may run programs
+ *     check-other-hosts: false              checks of registrations may contact other hosts
+ *     http-log: /var/log/kith/access.log    a line for each request
+ *     http-cert: /etc/kith/http.pem         for addresses that begin with https://
+ *     http-key: /etc/kith/http.key
+ *     dns: 10.0.0.1:5487                    or a list; none: no DNS
+ *     dns-domain: kith                      the domain of services
+ *     dns-consul: false                     also serve the domain consul
+ *     dns-ttl: 1s                           how long answers may be cached
+ *     dns-order: rotate                     or near
+ *     dns-forward: 10.0.0.53                or a list; where queries for other names are forwarded
+ *     dns-rate: "5000"                      answers per second to one network
+ *     history: on                           or off: no metrics history
+ *     log-level: info
+ */
+#include "core/wire/wire.h"
+#include "formats/spec/errors.h"
+#include "lib/base/time.h"
+
+#define CONFIG_MAX_SEEDS 64
+#define CONFIG_MAX_TAGS  32
+#define CONFIG_MAX_WAYS  5
+/* Of `fold`: below, each fold would write more than the log; above, the log is full before (daemon/store/store.h). */
+#define CONFIG_MIN_FOLD          (UINT64_C(64) << 10)
+#define CONFIG_MAX_FOLD          (UINT64_C(64) << 20)
+#define CONFIG_MIN_RATE          1024 /* bytes a second */
+#define CONFIG_MIN_IMAGE         (UINT64_C(1) << 20)
+#define CONFIG_MIN_BACK          KITH_SEC
+#define CONFIG_MAX_BACK          KITH_HOUR /* as member_row has it */
+#define CONFIG_MAX_HTTP          4
+#define CONFIG_MAX_HTTP_NAMES    16
+#define CONFIG_MAX_DNS           4
+#define CONFIG_MAX_FORWARDS      3
+#define CONFIG_MAX_BUS_LISTENERS 2
+
+enum config_history { CONFIG_HISTORY_UNSET, CONFIG_HISTORY_ON, CONFIG_HISTORY_OFF };
+enum config_profile { CONFIG_PROFILE_UNSET, CONFIG_PROFILE_LAN, CONFIG_PROFILE_WAN };
+
+struct config { /* what is not given is empty */
+    struct bytes data;
+    struct bytes name;
+    const struct bytes *binds; /* ADDR or URI; not checked here */
+    uint32_t binds_n;
+    const struct bytes *advertises;
+    uint32_t advertises_n;
+    const struct bytes *seeds; /* ADDR or ADDR:PORT */
+    uint32_t seeds_n;
+    struct bytes token; /* path of a file */
+    const struct pair *tags;
+    uint32_t tags_n;
+    enum config_profile profile;
+    enum config_history history;
+    kith_time conflicts_us; /* 0: not given */
+    kith_time horizon_us;   /* 0: not given */
+    kith_time vote_away_us; /* 0: not given */
+    kith_time back_us;      /* 0: not given */
+    uint64_t fold_bytes;    /* 0: not given */
+    struct bytes hook;
+    uint64_t stream_rate;             /* 0: not given */
+    uint64_t image_bytes;             /* 0: not given */
+    struct bytes devices;             /* NAME=COUNT[:MODEL] */
+    struct bytes reserve, overcommit; /* cpu=N,memory=N,disk=N */
+    bool insecure, messages;
+    const struct bytes *doors; /* of the message bus; not checked here */
+    uint32_t doors_n;
+    uint32_t port_base;                 /* 0: not given */
+    struct bytes ports;                 /* LOW-HIGH */
+    struct bytes network_range;         /* not checked here */
+    uint32_t network_port, network_mtu; /* 0: not given */
+    struct bytes user;                  /* of services that name none */
+    struct bytes lookup;                /* path of a folder */
+    struct bytes lookup_group;          /* of users */
+    const struct bytes *https;          /* ADDR:PORT, or none; not checked here */
+    uint32_t https_n;
+    const struct bytes *http_names; /* not checked here */
+    uint32_t http_names_n;
+    struct bytes datacenter; /* not checked here */
+    bool check_scripts, check_other_hosts;
+    struct bytes http_log; /* path of a file, as the next two */
+    struct bytes http_cert, http_key;
+    struct bytes ingress, ingress_cert; /* ADDR:PORT, with commas, not checked here; path */
+    const struct bytes *dnses; /* ADDR:PORT, or none; not checked here, as the others of DNS */
+    uint32_t dnses_n;
+    const struct bytes *dns_forwards; /* ADDR[:PORT] */
+    uint32_t dns_forwards_n;
+    struct bytes dns_domain, dns_ttl, dns_order, dns_rate;
+    bool dns_consul;
+    struct bytes log_level; /* debug, info, warn or error; not checked here */
+};
+
+/* The result, and all that it points to, lives in `mem`. 0, or SPEC_BAD with the reasons in `errors`,
+ * or negative when the parser could not be made. */
+int config_read(struct config *ret, struct bytes text, struct arena *mem,
+                struct spec_errors *errors);
+
+/* How a key is written, "data: /var/lib/kith", perhaps with what else there is behind a comma; NULL: there is no such
+ * key. */
+const char *config_example(const char *key);
+
+/* What a flag says, --KEY VALUE, is taken and refused as in the file: 0, or SPEC_BAD. Lists and tags grow by it.
+ * `wanted` is what messages say to write instead. */
+int config_take(struct config *ret, const char *key, struct bytes value, const char *wanted,
+                struct arena *mem, struct spec_errors *errors);
+
+#endif

@@ -1,0 +1,33 @@
+#ifndef KITH_SPEC_HOST_SHARES_H
+#define KITH_SPEC_HOST_SHARES_H
+/*
+ * The resources of this host that services may use, as its flags specify:
+ *
+ *     --devices gpu=4:A100                         devices that services may request by name
+ *     --reserve cpu=0.5,memory=1GiB,disk=10GiB     resources that are kept free of services
+ *     --overcommit cpu=1.5,memory=1.2,disk=1.1     requests may add up to this multiple of the capacity
+ *
+ * CPUs are time-shared, so they are overcommitted (1.5 times by default) when no host has capacity otherwise. Memory
+ * and disk are overcommitted only where that is enabled, and only then is the disk counted at all.
+ */
+#include "core/wire/gen/member.h"
+#include "formats/spec/config.h"
+#include "lib/base/arena.h"
+#include "lib/base/buf.h"
+
+struct host_shares {
+    struct resources devices; /* what is said of them; else zeroed */
+    struct resources reserve;
+    uint64_t cpu, memory,
+        disk; /* thousandths of what there is that may be claimed; disk 0: it is not counted */
+};
+
+/* 0, or 1 and *why says what is wrong. */
+int host_shares_read(struct host_shares *ret, const struct config *c, struct arena *mem,
+                     struct buf *why);
+
+/* Takes what is reserved from a host's resources, in *capacity, and returns what may be claimed of the rest. */
+struct resources host_shares_apply(const struct host_shares *s, struct resources *capacity,
+                                   uint64_t disk_bytes);
+
+#endif

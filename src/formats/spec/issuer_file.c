@@ -1,0 +1,99 @@
+#include "formats/spec/issuer_file.h"
+
+#include "formats/spec/schema.h"
+
+#define TEXT(key, says, of, field, most, needed)                                                   \
+    {                                                                                              \
+        .name = (key), .example = (says), .type = SCHEMA_TEXT, .max = (most),                      \
+        .required = (needed), .offset = offsetof(struct of, field)                                 \
+    }
+
+static const struct schema_key claim_keys[] = {
+    TEXT("claim", "claim: groups", claim_rule, claim, CLAIM_RULE_CLAIM_MAX, true),
+    TEXT("is", "is: shop", claim_rule, is, CLAIM_RULE_IS_MAX, true),
+    {.name = "roles",
+     .example = "roles: [viewer]",
+     .type = SCHEMA_TEXTS,
+     .required = true,
+     .max_items = CLAIM_RULE_ROLES_MAX_ITEMS,
+     .max = CLAIM_RULE_ROLES_MAX,
+     .offset = offsetof(struct claim_rule, roles),
+     .offset_n = offsetof(struct claim_rule, roles_n)},
+};
+static const struct schema claim_schema = {"a claim", "claims.", claim_keys,
+                                           SCHEMA_COUNT(claim_keys)};
+
+static void read_claims(struct schema_context *c, const struct schema_key *key,
+                        const struct yaml_node *node, void *field)
+{
+    struct login_row *issuer = field;
+
+    if (!schema_expect(c, key, node, YAML_LIST))
+        return;
+    if (node->count > LOGIN_ROW_CLAIMS_MAX_ITEMS) {
+        schema_refuse(c, key, node->at, "more than %d", LOGIN_ROW_CLAIMS_MAX_ITEMS);
+        return;
+    }
+    struct claim_rule *rules = arena_array(c->mem, node->count, sizeof(*rules));
+
+    issuer->claims = rules;
+    for (const struct yaml_node *one = node->items; one; one = one->next) {
+        if (schema_expect(c, key, one, YAML_MAP))
+            schema_read(c, &claim_schema, one, &rules[issuer->claims_n++]);
+    }
+}
+
+static const struct schema_key issuer_keys[] = {
+    {.name = "issuer",
+     .example = "issuer: company",
+     .type = SCHEMA_NAME,
+     .required = true,
+     .offset = offsetof(struct login_row, name)},
+    TEXT("url", "url: https://id.example.com", login_row, issuer, LOGIN_ROW_ISSUER_MAX, true),
+    TEXT("client", "client: kith", login_row, client, LOGIN_ROW_CLIENT_MAX, true),
+    {.name = "client_secret_from",
+     .example = "client_secret_from: company-sso",
+     .type = SCHEMA_NAME,
+     .offset = offsetof(struct login_row, client_secret)},
+    TEXT("who", "who: email", login_row, who, LOGIN_ROW_WHO_MAX, false),
+    TEXT("keys", "keys: '{\"keys\": [...]}'", login_row, keys, LOGIN_ROW_KEYS_MAX, false),
+    {.name = "scopes",
+     .example = "scopes: [email, groups]",
+     .type = SCHEMA_TEXTS,
+     .max_items = LOGIN_ROW_SCOPES_MAX_ITEMS,
+     .max = LOGIN_ROW_SCOPES_MAX,
+     .offset = offsetof(struct login_row, scopes),
+     .offset_n = offsetof(struct login_row, scopes_n)},
+    {.name = "lasts",
+     .example = "lasts: 8h",
+     .type = SCHEMA_DURATION_MS,
+     .min = 1000,
+     .max = UINT32_MAX,
+     .offset = offsetof(struct login_row, lasts_ms)},
+    {.name = "claims",
+     .example = "claims: [{claim: groups, is: shop, roles: [viewer]}]",
+     .type = SCHEMA_CUSTOM,
+     .required = true,
+     .read = read_claims},
+};
+static const struct schema issuer_schema = {"an issuer", "", issuer_keys,
+                                            SCHEMA_COUNT(issuer_keys)};
+
+int issuer_file_read(struct login_row *ret, struct bytes text, struct arena *mem,
+                     struct spec_errors *errors)
+{
+    struct schema_context c = {.mem = mem, .errors = errors, .prefix = ""};
+    struct yaml_node *document;
+    int result = yaml_parse(&document, text, mem, errors);
+
+    *ret = (struct login_row){0};
+    if (result)
+        return result;
+    if (!document || document->kind != YAML_MAP || document->next)
+        spec_error(errors, document ? document->at : (struct spec_at){0},
+                   "the file must have one issuer, as a map of keys; begin with %s",
+                   issuer_keys[0].example);
+    else
+        schema_read(&c, &issuer_schema, document, ret);
+    return errors->count ? SPEC_BAD : 0;
+}

@@ -1,0 +1,87 @@
+#include "formats/spec/keys/copy_keys.h"
+
+#include "lib/base/copy_limits.h"
+
+#define EVERY_MS      10000u
+#define SNAPSHOTS     5u
+#define SNAPSHOTS_MAX 16u
+/* The default of `max_loss` is so many times `every`. A short interval gets a margin for slow passes instead. */
+#define LOSS_PASSES    6u
+#define LOSS_MARGIN_MS 50000u
+
+#define FIELD(name) .offset = offsetof(struct copies_spec, name)
+
+static void read_failover(struct schema_context *c, const struct schema_key *key,
+                          const struct yaml_node *node, void *field)
+{
+    static const struct schema_choice modes[] = {
+        {"automatic", false, false}, {"manual", true, false}, {NULL, 0, false}};
+    struct schema_key choice = {key->name, key->example, SCHEMA_CHOICE, .choices = modes};
+    uint32_t manual = false;
+
+    schema_read_value(c, &choice, node, &manual);
+    *(bool *)field = manual;
+}
+
+/* Alone, it is read by service_keys.c. */
+static void refuse_state(struct schema_context *c, const struct schema_key *key,
+                         const struct yaml_node *node, void *field)
+{
+    (void)field;
+    schema_refuse(c, key, node->key_at, "cannot be combined with other keys");
+}
+
+static const struct schema_key keys[] = {
+    {"copies", "copies: 1", SCHEMA_U32, FIELD(count), .min = 1, .max = COPIES_MAX},
+    {"every", "every: 10s", SCHEMA_DURATION_MS, FIELD(every_ms), .min = COPIES_EVERY_MIN_MS,
+     .max = COPIES_EVERY_MAX_MS},
+    {"max_loss", "max_loss: 1m", SCHEMA_DURATION_MS, FIELD(max_loss_ms), .min = 1,
+     .max = (uint64_t)31 * COPIES_EVERY_MAX_MS},
+    {"failover", "failover: automatic, or manual", SCHEMA_CUSTOM, FIELD(manual),
+     .read = read_failover},
+    {"snapshots", "snapshots: 5", SCHEMA_U32, FIELD(snapshots), .max = SNAPSHOTS_MAX},
+    {"state", "state: 1h, without other keys", SCHEMA_CUSTOM, .read = refuse_state},
+};
+const struct schema data_schema = {"data", "data.", keys, SCHEMA_COUNT(keys)};
+
+static void read_without_copies(struct schema_context *c, const struct yaml_node *map,
+                                struct copies_spec *copies)
+{
+    static const char *const of_copies[] = {"every", "max_loss", "failover"};
+
+    for (size_t i = 0; i < sizeof(of_copies) / sizeof(*of_copies); i++) {
+        if (yaml_get(map, of_copies[i])) {
+            spec_error(c->errors, yaml_get(map, of_copies[i])->at,
+                       "data.%s: needs `copies`, such as copies: 1", of_copies[i]);
+            return;
+        }
+    }
+    if (!copies->snapshots)
+        spec_error(c->errors, map->at, "data.snapshots: must be at least 1 without `copies`");
+    copies->every_ms = 0;
+}
+
+void copy_keys_read(struct schema_context *c, const struct yaml_node *map,
+                    struct service_spec *spec)
+{
+    struct copies_spec *copies = arena_alloc(c->mem, sizeof(*copies));
+
+    *copies = (struct copies_spec){.every_ms = EVERY_MS, .snapshots = SNAPSHOTS};
+    spec->copies = copies;
+    schema_read(c, &data_schema, map, copies);
+
+    if (!yaml_get(map, "copies")) {
+        read_without_copies(c, map, copies);
+        return;
+    }
+    uint32_t passes_ms = LOSS_PASSES * copies->every_ms;
+    uint32_t margin_ms = copies->every_ms + LOSS_MARGIN_MS;
+
+    if (!copies->max_loss_ms)
+        copies->max_loss_ms = passes_ms > margin_ms ? passes_ms : margin_ms;
+    else if (copies->max_loss_ms < copies->every_ms + COPIES_FAILOVER_MS)
+        spec_error(c->errors, yaml_get(map, "max_loss")->at,
+                   "data.max_loss: must be at least `every` plus %u s, because a copy ages "
+                   "while the failover waits for the lease of the dead host",
+                   COPIES_FAILOVER_MS / 1000);
+}

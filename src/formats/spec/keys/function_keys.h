@@ -1,0 +1,30 @@
+#ifndef KITH_SPEC_FUNCTION_KEYS_H
+#define KITH_SPEC_FUNCTION_KEYS_H
+/*
+ * `functions` of a service file: the functions that it serves on the message bus.
+ *
+ *     run: {function: [/srv/price]}      a program for each call, JSON in, JSON out; exec: one that is a client of NATS
+ *     functions:
+ *       shop.price:
+ *         version: 1.2.0                 default: 1.0.0
+ *         about: what an order costs
+ *         input: {type: object}          JSON Schema; default: anything
+ *         output: {type: number}
+ *         pure: true                     or idempotent: true
+ */
+#include "core/wire/wire.h"
+#include "formats/spec/schema.h"
+
+void functions_read(struct schema_context *c, const struct schema_key *key,
+                    const struct yaml_node *node, void *field); /* into struct service_spec */
+/* What only the whole document tells; gives a program for each call what runs it, and its way to the message bus. */
+void functions_check(struct schema_context *c, struct service_spec *spec,
+                     const struct yaml_node *document);
+
+void functions_write(struct buf *out, const struct service_spec *s);
+/* The program of `run: {function: ...}` in the arguments that are run for it; 0: it is none. */
+uint32_t functions_program(const struct service_spec *s);
+
+extern const struct schema function_schema;
+
+#endif

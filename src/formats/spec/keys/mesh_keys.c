@@ -1,0 +1,390 @@
+#include "formats/spec/keys/mesh_keys.h"
+
+#include "core/wire/config_rules.h"
+#include "core/wire/ingress_names.h"
+#include "formats/spec/units.h"
+#include "formats/spec/yaml_write.h"
+
+static const struct {
+    const char *name;
+    enum balancing balance;
+} balances[] = {
+    {"adaptive", BALANCING_ADAPTIVE},           {"round-robin", BALANCING_ROUND_ROBIN},
+    {"weighted", BALANCING_WEIGHTED},           {"least-connections", BALANCING_LEAST_CONNECTIONS},
+    {"response-time", BALANCING_RESPONSE_TIME}, {"hash", BALANCING_HASH},
+};
+
+static void read_kind(struct mesh_spec *m, struct bytes text)
+{
+    m->http2 = bytes_equal_str(text, "http2") || bytes_equal_str(text, "grpc");
+    m->kind = bytes_equal_str(text, "http") || m->http2 ? MESH_KIND_HTTP
+              : bytes_equal_str(text, "tcp")            ? MESH_KIND_TCP
+                                                        : MESH_KIND_NONE;
+}
+
+static const char *kind_name(const struct mesh_spec *m)
+{
+    return m->kind == MESH_KIND_TCP ? "tcp" : m->http2 ? "http2" : "http";
+}
+
+void mesh_read(struct schema_context *c, const struct schema_key *key, const struct yaml_node *node,
+               void *field)
+{
+    struct mesh_spec *m = &((struct service_spec *)field)->mesh;
+    const struct yaml_node *port = node->kind == YAML_MAP ? node->items : NULL;
+
+    if (node->kind == YAML_TEXT)
+        read_kind(m, node->text);
+    else if (port && !port->next && port->kind == YAML_TEXT && schema_is_name(port->text)) {
+        read_kind(m, port->key);
+        m->port = port->text;
+    }
+    if (m->kind == MESH_KIND_NONE)
+        schema_refuse(c, key, node->at,
+                      "must be http, http2, grpc or tcp, or {http: PORT} with the name of one of "
+                      "the service's ports");
+}
+
+static bool read_by(struct mesh_spec *m, const struct yaml_node *by)
+{
+    if (!by || by->next || by->kind != YAML_TEXT || !config_rules_is_token(by->text))
+        return false;
+    m->balance = BALANCING_HASH;
+    if (bytes_equal_str(by->key, "header"))
+        m->header = by->text;
+    else if (bytes_equal_str(by->key, "cookie"))
+        m->cookie = by->text;
+    else
+        return false;
+    return true;
+}
+
+void mesh_read_balance(struct schema_context *c, const struct schema_key *key,
+                       const struct yaml_node *node, void *field)
+{
+    struct mesh_spec *m = &((struct service_spec *)field)->mesh;
+
+    for (size_t i = 0; i < SCHEMA_COUNT(balances) && node->kind == YAML_TEXT; i++) {
+        if (bytes_equal_str(node->text, balances[i].name)) {
+            m->balance = balances[i].balance;
+            return;
+        }
+    }
+    if (node->kind != YAML_MAP || !read_by(m, node->items))
+        schema_refuse(c, key, node->at,
+                      "must be adaptive, round-robin, weighted, least-connections, response-time, "
+                      "hash, {header: NAME} or {cookie: NAME}");
+}
+
+#define ALL_PPM 1000000u
+
+static void read_status(struct schema_context *c, const struct schema_key *key,
+                        const struct yaml_node *node, void *field)
+{
+    uint64_t status;
+
+    if (!schema_expect(c, key, node, YAML_TEXT))
+        return;
+    if (units_whole(node->text, &status) || status < CONFIG_RULES_STATUS_MIN ||
+        status > CONFIG_RULES_STATUS_MAX)
+        schema_refuse(c, key, node->at, "must be an HTTP status from 200 to 599");
+    else
+        ((struct mesh_answer *)field)->status = (uint16_t)status;
+}
+
+static const struct schema_key answer_keys[] = {
+    {"status", "status: 503", SCHEMA_CUSTOM, .read = read_status},
+    {"text", "text: \"back soon\"", SCHEMA_TEXT, .offset = offsetof(struct mesh_answer, text),
+     .max = MESH_ANSWER_TEXT_MAX},
+    {"type", "type: application/json", SCHEMA_TEXT, .offset = offsetof(struct mesh_answer, type),
+     .min = 1, .max = MESH_ANSWER_TYPE_MAX},
+    {"stale", "stale: 1h", SCHEMA_DURATION_MS, .offset = offsetof(struct mesh_answer, stale_ms),
+     .min = 1000, .max = CONFIG_RULES_DAY_MS},
+};
+const struct schema mesh_fallback_schema = {"a response", "fallback.", answer_keys,
+                                            SCHEMA_COUNT(answer_keys)};
+
+void mesh_read_fallback(struct schema_context *c, const struct schema_key *key,
+                        const struct yaml_node *node, void *field)
+{
+    struct mesh_spec *m = &((struct service_spec *)field)->mesh;
+
+    if (node->kind == YAML_MAP) {
+        m->answer.status = 503;
+        schema_read(c, &mesh_fallback_schema, node, &m->answer);
+        if (m->answer.stale_ms && m->answer.status != 503)
+            schema_refuse(c, key, node->at, "must have status 503 if stale is set");
+    } else if (node->kind == YAML_TEXT && schema_is_name(node->text)) {
+        m->fallback = node->text;
+    } else {
+        schema_refuse(c, key, node->at, "must be a service or a response");
+    }
+}
+
+void mesh_read_traffic(struct schema_context *c, const struct schema_key *key,
+                       const struct yaml_node *node, void *field)
+{
+    struct mesh_spec *m = &((struct service_spec *)field)->mesh;
+    uint32_t all = 0;
+
+    if (!schema_expect(c, key, node, YAML_MAP))
+        return;
+    if (node->count > key->max_items) {
+        schema_refuse(c, key, node->at, "has more than %u items", key->max_items);
+        return;
+    }
+    struct mesh_share *shares = arena_array(c->mem, node->count, sizeof(*shares));
+
+    for (const struct yaml_node *item = node->items; item; item = item->next) {
+        struct mesh_share *share = &shares[m->traffic_n++];
+
+        share->tag = item->key;
+        if (item->kind != YAML_TEXT || units_share_ppm(item->text, &share->ppm) ||
+            item->key.len > MESH_SHARE_TAG_MAX || !item->key.len)
+            schema_refuse(c, key, item->at, "must be a percentage of the requests, up to 100 %%");
+        all += share->ppm;
+    }
+    if (all > ALL_PPM)
+        schema_refuse(c, key, node->at, "adds up to more than 100 %%");
+    m->traffic = shares;
+}
+
+static bool has_port(const struct service_spec *spec, struct bytes name)
+{
+    uint32_t i = 0;
+
+    while (i < spec->ports_n && !bytes_equal(spec->ports[i].name, name))
+        i++;
+    return i < spec->ports_n;
+}
+
+/* ---- who may call it ---- */
+
+/* A name, or a list of names. */
+static void read_names(struct schema_context *c, const struct schema_key *key,
+                       const struct yaml_node *node, void *field)
+{
+    bool list = node->kind == YAML_LIST;
+    uint32_t count = list ? node->count : 1;
+
+    if (!count || count > INGRESS_NAMES_MAX) {
+        schema_refuse(c, key, node->at, "must list 1 to %u names", (unsigned)INGRESS_NAMES_MAX);
+        return;
+    }
+    struct ingress_name *names = arena_array(c->mem, count, sizeof(*names));
+    const struct yaml_node *item = list ? node->items : node;
+
+    for (uint32_t i = 0; i < count; i++, item = item->next) {
+        if (item->kind != YAML_TEXT || !config_rules_is_host(item->text)) {
+            schema_refuse(c, key, item->at,
+                          "must be a host name without scheme, port or path, a wildcard such as "
+                          "\"*.shop.example\", or a list of these");
+            return;
+        }
+        names[i].host = item->text;
+    }
+    ingress_names_set(field, names, count);
+}
+
+static void read_redirect(struct schema_context *c, const struct schema_key *key,
+                          const struct yaml_node *node, void *field)
+{
+    struct schema_key plain = {key->name, key->example, .type = SCHEMA_BOOL};
+    bool redirects = true;
+
+    schema_read_value(c, &plain, node, &redirects);
+    ((struct mesh_spec *)field)->no_redirect = !redirects;
+}
+
+static const struct schema_key ingress_keys[] = {
+    {"host", "host: shop.example", SCHEMA_CUSTOM, .required = true, .read = read_names},
+    {"path", "path: /", SCHEMA_TEXT, .offset = offsetof(struct mesh_spec, path), .min = 1,
+     .max = MESH_SPEC_PATH_MAX},
+    {"certificate", "certificate: shop-tls", SCHEMA_NAME,
+     .offset = offsetof(struct mesh_spec, certificate)},
+    {"redirect", "redirect: false", SCHEMA_CUSTOM, .read = read_redirect},
+};
+const struct schema mesh_ingress_schema = {"ingress", "ingress.", .keys = ingress_keys,
+                                           .count = SCHEMA_COUNT(ingress_keys)};
+
+void mesh_read_ingress(struct schema_context *c, const struct schema_key *key,
+                       const struct yaml_node *node, void *field)
+{
+    struct mesh_spec *m = &((struct service_spec *)field)->mesh;
+
+    if (node->kind == YAML_MAP)
+        schema_read(c, &mesh_ingress_schema, node, m);
+    else
+        read_names(c, key, node, m);
+}
+
+static void check_access(struct schema_context *c, struct mesh_spec *m,
+                         const struct yaml_node *document)
+{
+    const struct yaml_node *allow = yaml_get(document, "allow"),
+                           *ingress = yaml_get(document, "ingress");
+
+    if (allow && allow->kind == YAML_LIST && !allow->count)
+        spec_error(c->errors, allow->at, "allow: is empty; omit it to allow all callers");
+    if (!ingress || !m->host.len)
+        return;
+    if (!m->path.len)
+        m->path = bytes_str("/");
+    struct buf why = {0};
+
+    if (m->kind != MESH_KIND_HTTP)
+        spec_error(c->errors, ingress->at, "ingress: requires mesh: http");
+    else if (!config_rules_ingress(m, &why))
+        spec_error(c->errors, ingress->at, "%s", buf_cstr(&why));
+    else if (!config_rules_is_path(m->path))
+        spec_error(
+            c->errors, ingress->at,
+            "ingress.path: write the path as in a URL: / first, no ? or #, and %%20 for a space");
+    buf_deinit(&why);
+}
+
+/* `key` is mesh, or the ingress that implies it. */
+static void check_port(struct schema_context *c, struct service_spec *spec,
+                       const struct yaml_node *key)
+{
+    struct mesh_spec *m = &spec->mesh;
+    struct buf names = {0};
+
+    for (uint32_t i = 0; i < spec->ports_n; i++)
+        buf_printf(&names, "%s" BYTES_FMT, i ? ", " : "", BYTES_ARG(spec->ports[i].name));
+    if (!m->port.len && spec->ports_n == 1)
+        m->port = spec->ports[0].name;
+    if (!m->port.len && spec->ports_n)
+        spec_error(c->errors, key->at,
+                   BYTES_FMT
+                   ": the service has several ports (%s); choose one with mesh: {%s: NAME}",
+                   BYTES_ARG(key->key), buf_cstr(&names), kind_name(m));
+    else if (!m->port.len)
+        spec_error(
+            c->errors, key->at,
+            BYTES_FMT
+            ": the service has no port; declare one in ports, or with expose in a Compose file",
+            BYTES_ARG(key->key));
+    else if (!has_port(spec, m->port))
+        spec_error(c->errors, key->at,
+                   "mesh: there is no port " BYTES_FMT "; declare it in ports%s%s",
+                   BYTES_ARG(m->port), names.len ? ", or choose one of " : "", buf_cstr(&names));
+    buf_deinit(&names);
+}
+
+void mesh_check(struct schema_context *c, struct service_spec *spec,
+                const struct yaml_node *document)
+{
+    static const char *const others[] = {"balance",   "fallback",       "traffic", "allow",
+                                         "shed_load", "answer_timeout", "promote"};
+    const struct yaml_node *mesh = yaml_get(document, "mesh"),
+                           *balance = yaml_get(document, "balance");
+    struct mesh_spec *m = &spec->mesh;
+
+    if (!mesh && (mesh = yaml_get(document, "ingress")) != NULL)
+        m->kind = MESH_KIND_HTTP;
+    for (size_t i = 0; !mesh && i < SCHEMA_COUNT(others); i++) {
+        const struct yaml_node *other = yaml_get(document, others[i]);
+
+        if (other)
+            spec_error(c->errors, other->at,
+                       "%s: applies only to services in the mesh; write mesh: http", others[i]);
+    }
+    if (!mesh || m->kind == MESH_KIND_NONE)
+        return;
+    check_access(c, m, document);
+    if (m->promote_ms && m->traffic_n != 1)
+        spec_error(c->errors, mesh->at,
+                   "promote: requires exactly one canary; write traffic: {NAME: 10 %%}");
+    check_port(c, spec, mesh);
+    if (m->fallback.len && bytes_equal(m->fallback, spec->name))
+        spec_error(c->errors, yaml_get(document, "fallback")->at,
+                   "fallback: must be another service, or a response");
+    if (m->kind == MESH_KIND_TCP && (m->header.len || m->cookie.len))
+        spec_error(c->errors, balance->at,
+                   "balance: headers and cookies require mesh: http; write hash");
+    if (m->kind == MESH_KIND_TCP && m->answer_ms)
+        spec_error(c->errors, mesh->at, "answer_timeout: requires mesh: http");
+    if (m->kind == MESH_KIND_TCP && m->answer.status)
+        spec_error(c->errors, mesh->at,
+                   "fallback: a fixed response requires mesh: http; name a service instead");
+}
+
+static void write_fallback(struct buf *out, const struct mesh_spec *m)
+{
+    if (m->fallback.len)
+        buf_printf(out, "fallback: " BYTES_FMT "\n", BYTES_ARG(m->fallback));
+    if (!m->answer.status)
+        return;
+    buf_printf(out, "fallback: {status: %u", m->answer.status);
+    if (m->answer.text.len) {
+        buf_str(out, ", text: ");
+        yaml_write(out, m->answer.text);
+    }
+    if (m->answer.type.len) {
+        buf_str(out, ", type: ");
+        yaml_write(out, m->answer.type);
+    }
+    if (m->answer.stale_ms)
+        buf_printf(out, ", stale: %ums", (unsigned)m->answer.stale_ms);
+    buf_str(out, "}\n");
+}
+
+static void write_traffic(struct buf *out, const struct mesh_spec *m)
+{
+    for (uint32_t i = 0; i < m->traffic_n; i++) {
+        buf_str(out, i ? ", " : "traffic: {");
+        yaml_write(out, m->traffic[i].tag);
+        buf_str(out, ": ");
+        units_print_share(out, m->traffic[i].ppm);
+    }
+    if (m->traffic_n)
+        buf_str(out, "}\n");
+    if (m->promote_ms)
+        buf_printf(out, "promote: %ums\n", (unsigned)m->promote_ms);
+}
+
+static void write_ingress(struct buf *out, const struct mesh_spec *m)
+{
+    buf_str(out, m->more_names_n ? "ingress: {host: [" : "ingress: {host: ");
+    for (uint32_t i = 0; i < ingress_names_count(m); i++) {
+        buf_str(out, i ? ", " : "");
+        yaml_write(out, ingress_names_get(m, i).host);
+    }
+    buf_str(out, m->more_names_n ? "], path: " : ", path: ");
+    yaml_write(out, m->path.len ? m->path : bytes_str("/"));
+    if (m->certificate.len) {
+        buf_str(out, ", certificate: ");
+        yaml_write(out, m->certificate);
+    }
+    buf_str(out, m->no_redirect ? ", redirect: false}\n" : "}\n");
+}
+
+void mesh_write(struct buf *out, const struct mesh_spec *m)
+{
+    if (m->kind == MESH_KIND_NONE)
+        return;
+    buf_printf(out, "mesh: {%s: " BYTES_FMT "}\n", kind_name(m), BYTES_ARG(m->port));
+    write_fallback(out, m);
+    write_traffic(out, m);
+    for (uint32_t i = 0; i < m->allow_n; i++) {
+        buf_str(out, i ? ", " : "allow: [");
+        yaml_write(out, m->allow[i]);
+    }
+    if (m->allow_n)
+        buf_str(out, "]\n");
+    if (m->sheds_load)
+        buf_str(out, "shed_load: true\n");
+    if (m->answer_ms)
+        buf_printf(out, "answer_timeout: %ums\n", (unsigned)m->answer_ms);
+    if (m->host.len)
+        write_ingress(out, m);
+    if (m->header.len)
+        buf_printf(out, "balance: {header: \"" BYTES_FMT "\"}\n", BYTES_ARG(m->header));
+    else if (m->cookie.len)
+        buf_printf(out, "balance: {cookie: \"" BYTES_FMT "\"}\n", BYTES_ARG(m->cookie));
+    for (size_t i = 0; i < SCHEMA_COUNT(balances) && !m->header.len && !m->cookie.len; i++) {
+        if (m->balance != BALANCING_ADAPTIVE && m->balance == balances[i].balance)
+            buf_printf(out, "balance: %s\n", balances[i].name);
+    }
+}

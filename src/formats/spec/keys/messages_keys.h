@@ -1,0 +1,24 @@
+#ifndef KITH_SPEC_MESSAGES_KEYS_H
+#define KITH_SPEC_MESSAGES_KEYS_H
+/*
+ * The key `messages` of a service document: what the service may do on the message bus.
+ *
+ *     messages: {publish: [orders.new], subscribe: [orders.>], streams: [ORDERS]}
+ */
+#include "core/wire/wire.h"
+#include "formats/spec/schema.h"
+
+/* For the table of a service's keys; the field is its struct bus_spec. */
+void messages_read(struct schema_context *c, const struct schema_key *key,
+                   const struct yaml_node *node, void *field);
+
+/* ${messages.WHAT}: core/control/services/bus.h says what there is. */
+void messages_check_variable(struct schema_context *c, const struct service_spec *spec,
+                             struct bytes what, struct spec_at at);
+
+/* As a service file has it. */
+void messages_write(struct buf *out, const struct bus_spec *s);
+
+extern const struct schema messages_schema;
+
+#endif

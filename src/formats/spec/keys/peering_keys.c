@@ -1,0 +1,135 @@
+#include "formats/spec/keys/peering_keys.h"
+
+#include "formats/spec/yaml_write.h"
+
+#define LIST(field)                                                                                \
+    .offset = offsetof(struct abroad_spec, field),                                                 \
+    .offset_n = offsetof(struct abroad_spec, field##_n)
+
+static bool is_cluster(struct bytes text)
+{
+    return bytes_equal_str(text, "*") || (schema_is_name(text) && text.len <= ABROAD_SPEC_TO_MAX);
+}
+
+static void add(struct schema_context *c, const struct schema_key *key,
+                const struct yaml_node *node, struct bytes *list, uint32_t *n)
+{
+    if (node->kind != YAML_TEXT || !is_cluster(node->text))
+        schema_refuse(c, key, node->at, "must name clusters as `kith bridges` lists them");
+    else
+        list[(*n)++] = node->text;
+}
+
+/* One name, or a list of them. */
+static void read_list(struct schema_context *c, const struct schema_key *key,
+                      const struct yaml_node *node, uint32_t most, const struct bytes **ret,
+                      uint32_t *ret_n)
+{
+    uint32_t count = node->kind == YAML_LIST ? node->count : 1;
+    struct bytes *list = arena_array(c->mem, count, sizeof(*list));
+
+    if (count > most) {
+        schema_refuse(c, key, node->at, "has %u clusters; the limit is %u", count, most);
+        return;
+    }
+    *ret = list;
+    if (node->kind != YAML_LIST) {
+        add(c, key, node, list, ret_n);
+        return;
+    }
+    for (const struct yaml_node *i = node->items; i; i = i->next)
+        add(c, key, i, list, ret_n);
+}
+
+static void read_to(struct schema_context *c, const struct schema_key *key,
+                    const struct yaml_node *node, void *field)
+{
+    struct abroad_spec *a = field;
+
+    read_list(c, key, node, ABROAD_SPEC_TO_MAX_ITEMS, &a->to, &a->to_n);
+}
+
+static void read_others(struct schema_context *c, const struct schema_key *key,
+                        const struct yaml_node *node, void *field)
+{
+    struct abroad_spec *a = field;
+
+    read_list(c, key, node, ABROAD_SPEC_FAILOVER_MAX_ITEMS, &a->failover, &a->failover_n);
+}
+
+static void read_when(struct schema_context *c, const struct schema_key *key,
+                      const struct yaml_node *node, void *field)
+{
+    struct abroad_spec *a = field;
+
+    a->busy = node->kind == YAML_TEXT && bytes_equal_str(node->text, "busy");
+    if (!a->busy && !(node->kind == YAML_TEXT && bytes_equal_str(node->text, "down")))
+        schema_refuse(c, key, node->at, "must be down or busy");
+}
+
+static const struct schema_key export_keys[] = {
+    {"to", "to: [us]", SCHEMA_CUSTOM, .read = read_to, .required = true},
+    {"ports", "ports: [http]", SCHEMA_NAMES, LIST(ports), .max_items = ABROAD_SPEC_PORTS_MAX_ITEMS},
+};
+const struct schema export_schema = {"an export", "export.", export_keys,
+                                     SCHEMA_COUNT(export_keys)};
+
+static const struct schema_key failover_keys[] = {
+    {"to", "to: [us]", SCHEMA_CUSTOM, .read = read_others, .required = true},
+    {"when", "when: busy", SCHEMA_CUSTOM, .read = read_when},
+};
+const struct schema failover_schema = {"a failover", "failover.", failover_keys,
+                                       SCHEMA_COUNT(failover_keys)};
+
+void peering_keys_read_failover(struct schema_context *c, const struct schema_key *key,
+                                const struct yaml_node *node, void *field)
+{
+    if (node->kind == YAML_MAP)
+        schema_read(c, &failover_schema, node, field);
+    else
+        read_others(c, key, node, field);
+}
+
+void peering_keys_read_export(struct schema_context *c, const struct schema_key *key,
+                              const struct yaml_node *node, void *field)
+{
+    if (node->kind == YAML_MAP)
+        schema_read(c, &export_schema, node, field);
+    else
+        read_to(c, key, node, field);
+}
+
+void peering_keys_check(struct schema_context *c, const struct service_spec *spec,
+                        const struct yaml_node *document)
+{
+    const struct yaml_node *node = yaml_get(document, "export");
+
+    for (uint32_t i = 0; i < spec->abroad.ports_n; i++) {
+        uint32_t k = 0;
+
+        while (k < spec->ports_n && !bytes_equal(spec->ports[k].name, spec->abroad.ports[i]))
+            k++;
+        if (k == spec->ports_n)
+            spec_error(c->errors, node->at,
+                       "export.ports: there is no port " BYTES_FMT "; declare it in ports",
+                       BYTES_ARG(spec->abroad.ports[i]));
+    }
+}
+
+static void write_list(struct buf *out, const char *name, const struct bytes *list, uint32_t n)
+{
+    for (uint32_t i = 0; i < n; i++) {
+        buf_str(out, i ? ", " : name);
+        yaml_write(out, list[i]);
+    }
+}
+
+void peering_keys_write(struct buf *out, const struct abroad_spec *a)
+{
+    write_list(out, "export: {to: [", a->to, a->to_n);
+    write_list(out, "], ports: [", a->ports, a->ports_n);
+    buf_str(out, a->to_n ? "]}\n" : "");
+    write_list(out, "failover: {to: [", a->failover, a->failover_n);
+    if (a->failover_n)
+        buf_printf(out, "], when: %s}\n", a->busy ? "busy" : "down");
+}

@@ -1,0 +1,30 @@
+#ifndef KITH_SPEC_PEERING_KEYS_H
+#define KITH_SPEC_PEERING_KEYS_H
+/*
+ * The keys of a service document that refer to other clusters, by their local names (`kith bridges`):
+ *
+ *     export: us                     that cluster may discover the service; or [us, eu], "*" for all,
+ *                                    {to: [us], ports: [http]}
+ *     failover: us                   that cluster's service of the same name serves while this one is down; or [us, eu]
+ *                                    for the first that has endpoints, `near` for the nearest, {to: [us], when: busy}
+ */
+#include "core/wire/wire.h"
+#include "formats/spec/schema.h"
+
+/* For the table of a service's keys; the field is its struct abroad_spec. */
+void peering_keys_read_export(struct schema_context *c, const struct schema_key *key,
+                              const struct yaml_node *node, void *field);
+void peering_keys_read_failover(struct schema_context *c, const struct schema_key *key,
+                                const struct yaml_node *node, void *field);
+
+/* Once all keys were read. */
+void peering_keys_check(struct schema_context *c, const struct service_spec *spec,
+                        const struct yaml_node *document);
+
+/* As a service file has it. */
+void peering_keys_write(struct buf *out, const struct abroad_spec *a);
+
+extern const struct schema export_schema;
+extern const struct schema failover_schema;
+
+#endif

@@ -1,0 +1,87 @@
+#include "formats/spec/relative_paths.h"
+
+#include "formats/spec/keys/function_keys.h"
+
+#include <libgen.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+
+static bool is_beside(struct bytes program)
+{
+    return (program.len > 2 && memcmp(program.data, "./", 2) == 0) ||
+           (program.len > 3 && memcmp(program.data, "../", 3) == 0);
+}
+
+/* The absolute folder of the file; NULL: it cannot be told, programs stay as they are written. */
+static const char *folder_of(const char *path, struct arena *mem)
+{
+    char real[PATH_MAX];
+    char *copy = arena_str(mem, bytes_str(strcmp(path, "-") == 0 ? "./-" : path));
+
+    if (!realpath(dirname(copy), real))
+        return NULL;
+    return arena_str(mem, bytes_str(real));
+}
+
+/* A command line, if its program, which is argv[at], is beside the file. */
+static void resolve(const struct bytes **argv, uint32_t n, uint32_t at, const char *folder,
+                    struct arena *mem)
+{
+    if (n <= at || !is_beside((*argv)[at]))
+        return;
+    struct bytes program = (*argv)[at];
+
+    if (memcmp(program.data, "./", 2) == 0)
+        program = bytes_of(program.data + 2, program.len - 2);
+    struct bytes *copy = arena_array(mem, n, sizeof(*copy));
+
+    memcpy(copy, *argv, n * sizeof(*copy));
+    copy[at] = bytes_str(arena_printf(mem, "%s/" BYTES_FMT, folder, BYTES_ARG(program)));
+    *argv = copy;
+}
+
+static void resolve_mounts(struct container_spec *container, const char *folder, struct arena *mem)
+{
+    struct mount_spec *mounts = arena_array(mem, container->mounts_n, sizeof(*mounts));
+
+    for (uint32_t i = 0; i < container->mounts_n; i++) {
+        mounts[i] = container->mounts[i];
+        struct bytes *path =
+            mounts[i].kind == MOUNT_KIND_CONTENT ? &mounts[i].content : &mounts[i].seed;
+
+        if (bytes_starts(*path, bytes_str(".")))
+            *path = bytes_str(arena_printf(mem, "%s/" BYTES_FMT, folder, BYTES_ARG(*path)));
+    }
+    container->mounts = mounts;
+}
+
+void beside_resolve(struct service_file *file, const char *path, struct arena *mem)
+{
+    const char *folder = folder_of(path, mem);
+    struct service_spec *specs = arena_array(mem, file->count + 1, sizeof(*specs));
+
+    if (!folder)
+        return;
+    memcpy(specs, file->specs, file->count * sizeof(*specs));
+    for (uint32_t i = 0; i < file->count; i++) {
+        struct service_spec *s = &specs[i];
+
+        if (s->container.mounts_n)
+            resolve_mounts(&s->container, folder, mem);
+        if (s->container.image.len > 0)
+            continue; /* its programs are beside nothing here */
+        resolve(&s->argv, s->argv_n, functions_program(s), folder, mem);
+        resolve(&s->check.argv, s->check.argv_n, 0, folder, mem);
+        resolve(&s->before_start.argv, s->before_start.argv_n, 0, folder, mem);
+        resolve(&s->before_stop.argv, s->before_stop.argv_n, 0, folder, mem);
+        if (s->backup) {
+            struct backup_spec *backup = arena_alloc(mem, sizeof(*backup));
+
+            *backup = *s->backup;
+            resolve(&backup->before.argv, backup->before.argv_n, 0, folder, mem);
+            s->backup = backup;
+        }
+    }
+    file->specs = specs;
+}

@@ -1,0 +1,523 @@
+#include "formats/spec/service_write.h"
+
+#include "formats/spec/container_settings.h"
+#include "formats/spec/keys/check_keys.h"
+#include "formats/spec/keys/edge_keys.h"
+#include "formats/spec/keys/function_keys.h"
+#include "formats/spec/keys/mesh_keys.h"
+#include "formats/spec/keys/messages_keys.h"
+#include "formats/spec/keys/network_keys.h"
+#include "formats/spec/keys/peering_keys.h"
+#include "formats/spec/keys/place_keys.h"
+#include "formats/spec/keys/scale_keys.h"
+#include "formats/spec/keys/secret_keys.h"
+#include "formats/spec/keys/service_keys.h"
+#include "formats/spec/keys/stack_keys.h"
+#include "formats/spec/signals.h"
+#include "formats/spec/units.h"
+#include "formats/spec/yaml_write.h"
+
+#include <string.h>
+
+/* ---- values ---- */
+
+static void print_texts(struct buf *out, const struct bytes *texts, uint32_t n)
+{
+    buf_byte(out, '[');
+    for (uint32_t i = 0; i < n; i++) {
+        buf_str(out, i ? ", " : "");
+        yaml_write(out, texts[i]);
+    }
+    buf_byte(out, ']');
+}
+
+static void print_ms(struct buf *out, uint64_t ms)
+{
+    static const struct {
+        const char *name;
+        uint64_t ms;
+    } units[] = {{"d", 86400000}, {"h", 3600000}, {"m", 60000}, {"s", 1000}, {"ms", 1}};
+    size_t i = 0;
+
+    while (i < 4 && (!ms || ms % units[i].ms))
+        i++;
+    buf_printf(out, "%llu%s", (unsigned long long)(ms / units[i].ms), units[i].name);
+}
+
+/* Where the greatest number stands for never. */
+static void print_ms_or_off(struct buf *out, uint32_t ms)
+{
+    if (ms == UINT32_MAX)
+        buf_str(out, "off");
+    else
+        print_ms(out, ms);
+}
+
+static void print_millis(struct buf *out, uint64_t millis)
+{
+    if (millis % 1000)
+        buf_printf(out, "%llum", (unsigned long long)millis);
+    else
+        buf_printf(out, "%llu", (unsigned long long)(millis / 1000));
+}
+
+/* ---- maps of one line ---- */
+
+struct line {
+    struct buf *out;
+    const char *key;
+    bool begun;
+};
+
+/* Before a value of it: the line begins with the first. */
+static struct buf *item(struct line *l, const char *name)
+{
+    if (l->begun)
+        buf_printf(l->out, ", %s: ", name);
+    else
+        buf_printf(l->out, "%s: {%s: ", l->key, name);
+    l->begun = true;
+    return l->out;
+}
+
+static void end(const struct line *l)
+{
+    if (l->begun)
+        buf_str(l->out, "}\n");
+}
+
+static void write_pairs(struct buf *out, const char *key, const struct pair *pairs, uint32_t n)
+{
+    if (n)
+        buf_printf(out, "%s:\n", key);
+    for (uint32_t i = 0; i < n; i++) {
+        buf_str(out, "  ");
+        yaml_write(out, pairs[i].key);
+        buf_str(out, ": ");
+        yaml_write(out, pairs[i].value);
+        buf_byte(out, '\n');
+    }
+}
+
+static void write_names(struct buf *out, const char *key, const struct bytes *names, uint32_t n)
+{
+    if (!n)
+        return;
+    buf_printf(out, "%s: ", key);
+    print_texts(out, names, n);
+    buf_byte(out, '\n');
+}
+
+/* ---- keys ---- */
+
+static void write_ports(struct buf *out, const struct service_spec *s)
+{
+    struct line l = {out, "ports", false};
+
+    for (uint32_t i = 0; i < s->ports_n; i++) {
+        char name[PORT_SPEC_NAME_MAX + 1];
+
+        memcpy(name, s->ports[i].name.data, s->ports[i].name.len);
+        name[s->ports[i].name.len] = '\0';
+        if (s->ports[i].inside && s->ports[i].port)
+            buf_printf(item(&l, name), "{port: %u, inside: %u}", s->ports[i].port,
+                       s->ports[i].inside);
+        else if (s->ports[i].inside)
+            buf_printf(item(&l, name), "{inside: %u}", s->ports[i].inside);
+        else if (s->ports[i].port)
+            buf_printf(item(&l, name), "%u", s->ports[i].port);
+        else
+            buf_str(item(&l, name), "auto");
+    }
+    end(&l);
+}
+
+static void write_run(struct buf *out, const struct service_spec *s)
+{
+    const struct container_spec *box = &s->container;
+    struct line l = {out, "run", false};
+
+    if (box->image.len)
+        yaml_write(item(&l, "image"), box->image);
+    uint32_t own = functions_program(s);
+
+    if (s->argv_n || !box->image.len)
+        print_texts(item(&l, own              ? "function"
+                             : box->arguments ? "args"
+                                              : "exec"),
+                    s->argv + own, s->argv_n - own);
+    if (box->workdir.len)
+        yaml_write(item(&l, "workdir"), box->workdir);
+    for (uint32_t i = 0; i < box->hosts_n; i++) {
+        buf_str(i ? out : item(&l, "hosts"), i ? ", " : "{");
+        yaml_write(out, box->hosts[i].key);
+        buf_str(out, ": ");
+        yaml_write(out, box->hosts[i].value);
+    }
+    if (box->hosts_n)
+        buf_byte(out, '}');
+    end(&l);
+}
+
+static void write_volumes(struct buf *out, const struct container_spec *box)
+{
+    if (box->volumes_n)
+        buf_str(out, "volumes:\n");
+    for (uint32_t i = 0; i < box->volumes_n; i++) {
+        const struct volume_spec *v = &box->volumes[i];
+
+        buf_str(out, v->host.len ? "  - {host: " : "  - {data: ");
+        yaml_write(out, v->host.len ? v->host : v->at);
+        if (v->host.len) {
+            buf_str(out, ", at: ");
+            yaml_write(out, v->at);
+        }
+        buf_str(out, v->read_only ? ", read_only: true}\n" : "}\n");
+    }
+}
+
+static void write_check(struct buf *out, const char *key, const struct check_spec *c,
+                        struct check_spec defaults)
+{
+    const struct check_spec *d = &defaults;
+    struct line l = {out, key, false};
+
+    switch (c ? c->kind : CHECK_KIND_NONE) {
+    case CHECK_KIND_NONE:
+        return;
+    case CHECK_KIND_HTTP:
+        yaml_write(item(&l, "http"), c->path);
+        yaml_write(item(&l, "port"), c->port);
+        break;
+    case CHECK_KIND_TCP:
+        yaml_write(item(&l, "tcp"), c->port);
+        break;
+    case CHECK_KIND_EXEC:
+        print_texts(item(&l, "exec"), c->argv, c->argv_n);
+        break;
+    }
+    if (c->every_ms != d->every_ms)
+        print_ms(item(&l, "every"), c->every_ms);
+    if (c->timeout_ms != d->timeout_ms)
+        print_ms(item(&l, "timeout"), c->timeout_ms);
+    if (c->fail != d->fail)
+        buf_printf(item(&l, "fail"), "%u", c->fail);
+    if (c->pass != d->pass)
+        buf_printf(item(&l, "pass"), "%u", c->pass);
+    if (c->start_period_ms)
+        print_ms(item(&l, "start_period"), c->start_period_ms);
+    if (c->start_every_ms)
+        print_ms(item(&l, "start_every"), c->start_every_ms);
+    end(&l);
+}
+
+static void write_resources(struct buf *out, const struct service_spec *s)
+{
+    const struct resources *r = &s->resources;
+    const struct usage_limits *u = &s->limits;
+    struct buf limits = {0};
+    struct line l = {out, "resources", false}, inner = {&limits, "limits", false};
+
+    if (r->cpu_millis)
+        print_millis(item(&l, "cpu"), r->cpu_millis);
+    if (r->memory_bytes)
+        units_print_size(item(&l, "memory"), r->memory_bytes);
+    if (r->disk_bytes)
+        units_print_size(item(&l, "disk"), r->disk_bytes);
+    if (r->devices) {
+        item(&l, "devices");
+        buf_printf(out, "{" BYTES_FMT ": ", BYTES_ARG(r->device));
+        print_millis(out, r->devices);
+        if (r->models_n) {
+            buf_str(out, ", model: ");
+            print_texts(out, r->models, r->models_n);
+        }
+        buf_byte(out, '}');
+    }
+    if (u->cpu_millis)
+        print_millis(item(&inner, "cpu"), u->cpu_millis);
+    if (u->memory_bytes)
+        units_print_size(item(&inner, "memory"), u->memory_bytes);
+    if (u->processes)
+        buf_printf(item(&inner, "processes"), "%u", u->processes);
+    if (u->disk_bytes)
+        units_print_size(item(&inner, "disk"), u->disk_bytes);
+    if (u->numa_nodes)
+        buf_printf(item(&inner, "numa"), "%u", u->numa_nodes);
+    if (inner.begun) /* without the key, which item() says here */
+        buf_printf(item(&l, "limits"), "%s}", buf_cstr(&limits) + strlen("limits: "));
+    end(&l);
+    buf_deinit(&limits);
+}
+
+static void write_restart(struct buf *out, const struct restart_policy *r)
+{
+    const struct restart_policy *d = &service_defaults.restart;
+    struct line l = {out, "restart", false};
+
+    if (r->backoff_ms_n != d->backoff_ms_n ||
+        memcmp(r->backoff_ms, d->backoff_ms, r->backoff_ms_n * sizeof(*r->backoff_ms)) != 0) {
+        struct buf *list = item(&l, "backoff");
+
+        for (uint32_t i = 0; i < r->backoff_ms_n; i++) {
+            buf_str(list, i ? ", " : "[");
+            print_ms(list, r->backoff_ms[i]);
+        }
+        buf_str(list, r->backoff_ms_n ? "]" : "[]");
+    }
+    if (r->max != d->max)
+        buf_printf(item(&l, "max"), "%u", r->max);
+    if (r->per_ms != d->per_ms)
+        print_ms(item(&l, "per"), r->per_ms);
+    if (r->unhealthy_ms)
+        print_ms(item(&l, "unhealthy"), r->unhealthy_ms);
+    end(&l);
+}
+
+static void write_stop(struct buf *out, const struct stop_policy *s)
+{
+    const struct stop_policy *d = &service_defaults.stop;
+    struct line l = {out, "stop", false};
+
+    if (s->signal != d->signal)
+        signals_print(item(&l, "signal"), s->signal);
+    if (s->grace_ms != d->grace_ms)
+        print_ms(item(&l, "grace"), s->grace_ms);
+    if (s->after_ms)
+        print_ms_or_off(item(&l, "after"), s->after_ms);
+    end(&l);
+}
+
+static void write_hook(struct buf *out, const char *key, const struct hook_spec *h)
+{
+    struct line l = {out, key, false};
+
+    if (!h->argv_n)
+        return;
+    print_texts(item(&l, "exec"), h->argv, h->argv_n);
+    if (h->timeout_ms)
+        print_ms(item(&l, "timeout"), h->timeout_ms);
+    end(&l);
+}
+
+static void write_job(struct buf *out, const struct job_spec *j)
+{
+    struct line l = {out, "job", false};
+
+    switch (j->kind) {
+    case JOB_KIND_CRON:
+        yaml_write(item(&l, "cron"), j->cron);
+        if (j->zone.len)
+            yaml_write(item(&l, "zone"), j->zone);
+        break;
+    case JOB_KIND_EVERY:
+        print_ms(item(&l, "every"), j->every_ms);
+        break;
+    default:
+        if (j->timeout_ms || j->missed == MISSED_SKIP || j->overlap == OVERLAP_QUEUE)
+            buf_str(item(&l, "when"), j->kind == JOB_KIND_ONCE ? "once" : "manual");
+        else
+            buf_str(out, j->kind == JOB_KIND_ONCE ? "job: once\n" : "job: manual\n");
+    }
+    if (l.begun && j->missed == MISSED_SKIP)
+        buf_str(item(&l, "missed"), "skip");
+    if (l.begun && j->overlap == OVERLAP_QUEUE)
+        buf_str(item(&l, "overlap"), "queue");
+    if (l.begun && j->timeout_ms)
+        print_ms(item(&l, "timeout"), j->timeout_ms);
+    end(&l);
+}
+
+static void write_exits(struct buf *out, const struct service_spec *s)
+{
+    if (s->on_exit != (s->job.kind != JOB_KIND_NONE ? ON_EXIT_NEVER : ON_EXIT_RESTART))
+        buf_printf(out, "on_exit: %s\n", s->on_exit == ON_EXIT_NEVER ? "never" : "on-failure");
+    write_hook(out, "before_start", &s->before_start);
+    write_hook(out, "before_stop", &s->before_stop);
+}
+
+static void write_reload(struct buf *out, const struct file_spec *f)
+{
+    struct line l = {out, "    reload", false};
+
+    if (f->signal) {
+        buf_str(out, "    reload: ");
+        signals_print(out, f->signal);
+        buf_byte(out, '\n');
+    }
+    if (!f->command.argv_n)
+        return;
+    print_texts(item(&l, "exec"), f->command.argv, f->command.argv_n);
+    if (f->command.timeout_ms)
+        print_ms(item(&l, "timeout"), f->command.timeout_ms);
+    end(&l);
+}
+
+static void write_files(struct buf *out, const struct service_spec *s)
+{
+    if (s->files_n)
+        buf_str(out, "files:\n");
+    for (uint32_t i = 0; i < s->files_n; i++) {
+        const struct file_spec *f = &s->files[i];
+
+        buf_str(out, "  ");
+        yaml_write(out, f->path);
+        buf_str(out, ":\n    text: ");
+        yaml_write_lines(out, f->text, "      ");
+        if (f->mode)
+            buf_printf(out, "    mode: 0%o\n", f->mode);
+        write_reload(out, f);
+    }
+}
+
+static void write_data(struct buf *out, const struct service_spec *s)
+{
+    if (s->copies && !s->copies->count) {
+        buf_printf(out, "data: {snapshots: %u}\n", s->copies->snapshots);
+    } else if (s->copies) {
+        buf_printf(out, "data: {copies: %u, every: ", s->copies->count);
+        print_ms(out, s->copies->every_ms);
+        buf_str(out, ", max_loss: ");
+        print_ms(out, s->copies->max_loss_ms);
+        buf_printf(out, ", failover: %s, snapshots: %u}\n",
+                   s->copies->manual ? "manual" : "automatic", s->copies->snapshots);
+    } else if (s->data_wait_ms) {
+        buf_str(out, "data: {state: ");
+        print_ms(out, s->data_wait_ms);
+        buf_str(out, "}\n");
+    } else {
+        buf_str(out, s->data == DATA_KIND_STATE ? "data: state\n" : "data: cache\n");
+    }
+}
+
+static void write_times(struct buf *out, const struct service_spec *s)
+{
+    if (s->min_up_ms) {
+        buf_str(out, "min_up: ");
+        print_ms(out, s->min_up_ms);
+        buf_byte(out, '\n');
+    }
+    if (s->rollback_ms) {
+        buf_str(out, "rollback: ");
+        print_ms_or_off(out, s->rollback_ms);
+        buf_byte(out, '\n');
+    }
+}
+
+static void write_logs(struct buf *out, const struct logs_spec *s)
+{
+    struct line l = {out, "logs", false};
+
+    if (s->size_bytes)
+        units_print_size(item(&l, "size"), s->size_bytes);
+    if (s->age_us)
+        print_ms(item(&l, "age"), (uint64_t)s->age_us / 1000);
+    if (s->local)
+        buf_str(item(&l, "ship"), "false");
+    end(&l);
+}
+
+static void write_sla(struct buf *out, const struct sla_spec *s)
+{
+    struct line l = {out, "sla", false};
+
+    if (s->available_ppm)
+        units_print_share(item(&l, "available"), s->available_ppm);
+    if (s->latency_p95_ms)
+        print_ms(item(&l, "latency_p95"), s->latency_p95_ms);
+    end(&l);
+}
+
+static void write_backup(struct buf *out, const struct backup_spec *b)
+{
+    const struct backup_keep *k = &b->keep;
+
+    buf_str(out, "backup:\n  to: ");
+    yaml_write(out, b->to);
+    buf_str(out, "\n  every: ");
+    print_ms(out, b->every_ms);
+    buf_printf(out,
+               "\n  keep: {last: %u, hourly: %u, daily: %u, weekly: %u, monthly: %u, yearly: %u}\n",
+               k->last, k->hourly, k->daily, k->weekly, k->monthly, k->yearly);
+    write_hook(out, "  before", &b->before);
+    buf_str(out, "  pause: ");
+    print_ms_or_off(out, b->pause_ms ? b->pause_ms : UINT32_MAX);
+    buf_str(out, "\n  password: ");
+    yaml_write(out, b->password);
+    if (b->credentials.len) {
+        buf_str(out, "\n  credentials: ");
+        yaml_write(out, b->credentials);
+    }
+    buf_byte(out, '\n');
+}
+
+void service_write(struct buf *out, const struct service_spec *s)
+{
+    stack_keys_write(out, s);
+    if (s->job.kind != JOB_KIND_NONE)
+        write_job(out, &s->job);
+    else if (s->every_host)
+        buf_str(out, "count: every\n");
+    else if (s->scale.max)
+        scale_write(out, &s->scale);
+    else
+        buf_printf(out, "count: %u\n", s->count);
+    write_run(out, s);
+    if (s->artifact.url.len) {
+        buf_str(out, "artifact: {url: ");
+        yaml_write(out, s->artifact.url);
+        buf_printf(out, ", sha256: \"" BYTES_FMT "\"}\n", BYTES_ARG(s->artifact.sha256));
+    }
+    write_volumes(out, &s->container);
+    container_settings_write(out, &s->container);
+    write_ports(out, s);
+    network_keys_write(out, &s->network);
+    edge_keys_write_needs(out, s);
+    write_names(out, "wants", s->wants, s->wants_n);
+    write_check(out, "startup", s->startup, check_keys_startup_defaults());
+    write_check(out, "check", &s->check, service_defaults.check);
+    write_check(out, "liveness", s->liveness, service_defaults.check);
+    write_resources(out, s);
+    place_keys_write(out, s);
+    write_restart(out, &s->restart);
+    write_stop(out, &s->stop);
+    write_exits(out, s);
+    write_times(out, s);
+    if (s->order != UPDATE_ORDER_DEFAULT)
+        buf_printf(out, "order: %s\n",
+                   s->order == UPDATE_ORDER_STOP_FIRST ? "stop-first" : "start-first");
+    if (s->parallelism)
+        buf_printf(out, "parallelism: %u\n", s->parallelism);
+    if (s->priority)
+        buf_printf(out, "priority: %u\n", s->priority);
+    write_sla(out, &s->sla);
+    write_logs(out, &s->logs);
+    mesh_write(out, &s->mesh);
+    peering_keys_write(out, &s->abroad);
+    if (s->bus.uses)
+        messages_write(out, &s->bus);
+    functions_write(out, s);
+    write_pairs(out, "env", s->env, s->env_n);
+    secret_keys_write(out, s);
+    write_files(out, s);
+    write_data(out, s);
+    if (s->backup)
+        write_backup(out, s->backup);
+    if (s->on_change != ON_CHANGE_RESTART)
+        buf_printf(out, "on_change: %s\n", s->on_change == ON_CHANGE_SIGNAL ? "signal" : "ignore");
+    write_names(out, "tags", s->tags, s->tags_n);
+    write_pairs(out, "meta", s->meta, s->meta_n);
+    if (s->user.len)
+        buf_printf(out, "user: " BYTES_FMT "\n", BYTES_ARG(s->user));
+}
+
+bool service_write_told(struct buf *out, const struct services *all)
+{
+    if (!all->services_n || !all->services[0].spec)
+        return false;
+    struct service_spec spec = *all->services[0].spec;
+
+    spec.count = spec.every_host ? spec.count : all->services[0].count;
+    service_write(out, &spec);
+    return true;
+}

@@ -1,0 +1,89 @@
+#include "formats/spec/signals.h"
+
+#include "formats/spec/units.h"
+
+#include <signal.h>
+#include <strings.h>
+
+#define REALTIME_FIRST 34 /* SIGRTMIN of glibc, which Docker also counts from */
+#define REALTIME_LAST  64
+
+#define SIGNAL(name)                                                                               \
+    {                                                                                              \
+#name, SIG##name                                                                           \
+    }
+
+/* Without STOP, which no program can handle and which stops none. */
+static const struct {
+    const char *name;
+    uint8_t number;
+} signals[] = {
+    SIGNAL(TERM), SIGNAL(INT),   SIGNAL(QUIT),   SIGNAL(HUP),  SIGNAL(USR1), SIGNAL(USR2),
+    SIGNAL(KILL), SIGNAL(WINCH), SIGNAL(PWR),    SIGNAL(ABRT), SIGNAL(ALRM), SIGNAL(BUS),
+    SIGNAL(CHLD), SIGNAL(CONT),  SIGNAL(FPE),    SIGNAL(ILL),  SIGNAL(IO),   SIGNAL(PIPE),
+    SIGNAL(PROF), SIGNAL(SEGV),  SIGNAL(SYS),    SIGNAL(TRAP), SIGNAL(TSTP), SIGNAL(TTIN),
+    SIGNAL(TTOU), SIGNAL(URG),   SIGNAL(VTALRM), SIGNAL(XCPU), SIGNAL(XFSZ),
+};
+
+#define COUNT (sizeof(signals) / sizeof(*signals))
+
+static bool skip(struct bytes *text, const char *prefix)
+{
+    size_t len = bytes_str(prefix).len;
+
+    if (text->len < len || strncasecmp((const char *)text->data, prefix, len) != 0)
+        return false;
+    *text = bytes_of(text->data + len, text->len - len);
+    return true;
+}
+
+static uint8_t checked(uint64_t number)
+{
+    for (size_t i = 0; i < COUNT; i++) {
+        if (signals[i].number == number)
+            return signals[i].number;
+    }
+    return number >= REALTIME_FIRST && number <= REALTIME_LAST ? (uint8_t)number : 0;
+}
+
+static uint8_t realtime(struct bytes rest, bool from_first)
+{
+    uint64_t offset = 0;
+
+    if (rest.len && (!skip(&rest, from_first ? "+" : "-") || units_whole(rest, &offset) ||
+                     offset > REALTIME_LAST - REALTIME_FIRST))
+        return 0;
+    return (uint8_t)(from_first ? REALTIME_FIRST + offset : REALTIME_LAST - offset);
+}
+
+uint8_t signals_number(struct bytes name)
+{
+    uint64_t number;
+
+    if (units_whole(name, &number) == 0)
+        return checked(number);
+    (void)skip(&name, "SIG");
+    if (skip(&name, "RTMIN"))
+        return realtime(name, /* from_first= */ true);
+    if (skip(&name, "RTMAX"))
+        return realtime(name, /* from_first= */ false);
+    for (size_t i = 0; i < COUNT; i++) {
+        struct bytes rest = name;
+
+        if (skip(&rest, signals[i].name) && !rest.len)
+            return signals[i].number;
+    }
+    return 0;
+}
+
+void signals_print(struct buf *out, uint8_t number)
+{
+    size_t i = 0;
+
+    while (i < COUNT && signals[i].number != number)
+        i++;
+    if (number >= REALTIME_FIRST)
+        buf_printf(out, "RTMIN+%d", number - REALTIME_FIRST);
+    else
+        buf_str(out, signals[i < COUNT ? i : 0].name);
+}

@@ -1,0 +1,66 @@
+#include "formats/spec/yaml_json.h"
+
+#include "lib/base/ascii.h"
+#include "lib/base/json_writer.h"
+
+static size_t digits(struct bytes text, size_t at)
+{
+    size_t from = at;
+
+    while (at < text.len && ascii_is_digit(text.data[at]))
+        at++;
+    return at - from;
+}
+
+/* As RFC 8259 has it: 007, +1, .5 and 0x10 are text. */
+static bool is_number(struct bytes text)
+{
+    size_t at = text.len && text.data[0] == '-', whole = digits(text, at);
+    bool right = whole == 1 || (whole > 1 && text.data[at] != '0');
+
+    at += whole;
+    if (right && at < text.len && text.data[at] == '.') {
+        right = digits(text, at + 1) > 0;
+        at += 1 + digits(text, at + 1);
+    }
+    if (right && at < text.len && (text.data[at] | 0x20) == 'e') {
+        at++;
+        at += at < text.len && (text.data[at] == '+' || text.data[at] == '-');
+        right = digits(text, at) > 0;
+        at += digits(text, at);
+    }
+    return right && at == text.len;
+}
+
+static void print_scalar(struct buf *out, const struct yaml_node *node)
+{
+    bool literal = bytes_equal_str(node->text, "true") || bytes_equal_str(node->text, "false") ||
+                   is_number(node->text);
+
+    if (node->plain && literal)
+        buf_append(out, node->text.data, node->text.len);
+    else
+        json_quote(out, node->text, JSON_STYLE_MINIMAL);
+}
+
+void yaml_json(struct buf *out, const struct yaml_node *node)
+{
+    if (node->kind == YAML_NULL) {
+        buf_str(out, "null");
+        return;
+    }
+    if (node->kind == YAML_TEXT) {
+        print_scalar(out, node);
+        return;
+    }
+    buf_byte(out, node->kind == YAML_MAP ? '{' : '[');
+    for (const struct yaml_node *item = node->items; item; item = item->next) {
+        if (node->kind == YAML_MAP) {
+            json_quote(out, item->key, JSON_STYLE_MINIMAL);
+            buf_str(out, ": ");
+        }
+        yaml_json(out, item);
+        buf_str(out, item->next ? ", " : "");
+    }
+    buf_byte(out, node->kind == YAML_MAP ? '}' : ']');
+}

@@ -1,0 +1,86 @@
+#include "formats/spec/yaml_write.h"
+
+#include "lib/base/ascii.h"
+#include "lib/base/controls.h"
+
+/* Stands for itself, whatever reads it: letters, and nothing that other YAML readers take for something else. */
+static bool is_plain(struct bytes text)
+{
+    static const char *const taken[] = {"null", "Null", "NULL", "true", "false", "yes",
+                                        "no",   "on",   "off",  "y",    "n"};
+
+    for (size_t i = 0; i < text.len; i++) {
+        uint8_t c = text.data[i];
+        bool letter = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '/';
+
+        if (!letter && (i == 0 || !(ascii_is_digit(c) || c == '-' || c == '_' || c == '.')))
+            return false;
+    }
+    for (size_t i = 0; i < sizeof(taken) / sizeof(taken[0]); i++) {
+        if (bytes_equal_str(text, taken[i]))
+            return false;
+    }
+    return text.len > 0;
+}
+
+void yaml_write(struct buf *out, struct bytes text)
+{
+    if (is_plain(text)) {
+        buf_append(out, text.data, text.len);
+        return;
+    }
+    buf_byte(out, '"');
+    for (size_t i = 0; i < text.len; i++) {
+        uint8_t c = text.data[i];
+        uint32_t control = 0;
+        size_t len = controls_at(text, i, &control);
+
+        if (c == '"' || c == '\\')
+            buf_printf(out, "\\%c", c);
+        else if (c == '\n')
+            buf_str(out, "\\n");
+        else if (len)
+            buf_printf(out, len == 1 ? "\\x%02x" : "\\u%04x", control);
+        else
+            buf_byte(out, c);
+        i += len ? len - 1 : 0;
+    }
+    buf_byte(out, '"');
+}
+
+/* Several lines, the last of which ends or does not, and nothing that a literal block could not have. */
+static bool is_block(struct bytes text)
+{
+    bool several = false;
+    uint32_t control;
+
+    if (text.len < 2 || text.data[0] == ' ' || text.data[0] == '\n' ||
+        (text.data[text.len - 1] == '\n' && text.data[text.len - 2] == '\n'))
+        return false;
+    for (size_t i = 0; i < text.len; i++) {
+        if (text.data[i] != '\n' && controls_at(text, i, &control))
+            return false;
+        several = several || text.data[i] == '\n';
+    }
+    return several;
+}
+
+void yaml_write_lines(struct buf *out, struct bytes text, const char *indent)
+{
+    bool begins = true; /* a line, which has an indent unless it is empty */
+
+    if (!is_block(text)) {
+        yaml_write(out, text);
+        buf_byte(out, '\n');
+        return;
+    }
+    buf_str(out, text.data[text.len - 1] == '\n' ? "|\n" : "|-\n");
+    for (size_t i = 0; i < text.len; i++) {
+        if (begins && text.data[i] != '\n')
+            buf_str(out, indent);
+        buf_byte(out, text.data[i]);
+        begins = text.data[i] == '\n';
+    }
+    if (!begins)
+        buf_byte(out, '\n');
+}

@@ -1,0 +1,14 @@
+#ifndef KITH_VIEW_AUDIT_FIELDS_H
+#define KITH_VIEW_AUDIT_FIELDS_H
+/* The output fields of the audit log. */
+#include "formats/view/column.h"
+#include "formats/view/view.h"
+
+extern const struct columns audit_settings_columns, audit_verdict_columns, residency_item_columns;
+
+/* Adds each line to the array, as the object that it is. Returns how many are none. */
+size_t audit_lines_parse(json_t *array, struct bytes lines);
+/* Such an array: as a table, or with all that its lines say. */
+void audit_lines_print(struct buf *out, json_t *array, struct view_style style);
+
+#endif

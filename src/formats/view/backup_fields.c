@@ -1,0 +1,62 @@
+#include "formats/view/backup_fields.h"
+
+#include "core/wire/gen/backup.h"
+#include "lib/base/duration.h"
+
+static json_t *age(const void *item)
+{
+    const struct backup_info *info = item;
+    struct buf text = {0};
+
+    if (!info->saved_ms)
+        return json_null();
+    duration_print_ms(&text, info->age_ms);
+    json_t *value = json_string(buf_cstr(&text));
+
+    buf_deinit(&text);
+    return value;
+}
+
+static json_t *age_ms(const void *item)
+{
+    const struct backup_info *info = item;
+
+    return info->saved_ms ? json_integer((json_int_t)info->age_ms) : json_null();
+}
+
+/* Without a request there is no outcome. */
+static json_t *outcome(const void *item)
+{
+    const struct backup_info *info = item;
+
+    return ulid_is_zero(&info->request) ? json_null()
+                                        : json_string(backup_outcome_name(info->outcome));
+}
+
+static const struct column backup_items[] = {
+    {.name = "service", .title = "SERVICE", .field = "service"},
+    {.name = "slot", .title = "SLOT", .field = "slot"},
+    {.name = "host", .title = "HOST", .field = "host"},
+    {.name = "state", .title = "STATE", .field = "state"},
+    {.title = "AGE", .as = COLUMN_MADE, .make = age},
+    {.name = "age_ms", .as = COLUMN_MADE, .make = age_ms},
+    {.name = "saved", .title = "SAVED", .field = "saved_ms", .as = COLUMN_TIME, .wide = true},
+    {.name = "next", .title = "NEXT", .field = "next_ms", .as = COLUMN_TIME, .wide = true},
+    {.name = "snapshot", .title = "SNAPSHOT", .field = "snapshot"},
+    {.name = "paused_ms", .title = "PAUSED MS", .field = "paused_ms", .wide = true},
+    {.name = "parts", .title = "PARTS", .field = "parts", .wide = true},
+    {.name = "repository", .title = "REPOSITORY", .field = "repository"},
+    {.name = "message", .title = "MESSAGE", .field = "message"},
+    {.name = "request", .field = "request"},
+    {.name = "outcome", .as = COLUMN_MADE, .make = outcome},
+    {.name = "result", .title = "LAST REQUEST", .field = "result", .wide = true},
+};
+COLUMNS(backup, backup_info);
+
+static const struct column snapshot_items[] = {
+    {.name = "id", .title = "SNAPSHOT", .field = "id"},
+    {.name = "time", .title = "TIME", .field = "time_ms", .as = COLUMN_TIME},
+    {.name = "slot", .title = "SLOT", .field = "slot"},
+    {.name = "parts", .title = "PARTS", .field = "parts"},
+};
+COLUMNS(snapshot, snapshot_info);

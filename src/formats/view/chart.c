@@ -1,0 +1,230 @@
+#include "formats/view/chart.h"
+
+#include "formats/view/rfc3339.h"
+#include "formats/view/safe.h"
+#include "formats/view/view_forecast.h"
+#include "formats/view/view_history.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#define LEVELS 8 /* of a block in one line */
+
+/* ---- numbers ---- */
+
+static void bytes_figure(struct buf *out, uint64_t value)
+{
+    static const char *const units[] = {"B", "KiB", "MiB", "GiB", "TiB", "PiB"};
+    size_t i = 0;
+    uint64_t tenths = (value < UINT64_MAX / 20 ? value : UINT64_MAX / 20) * 10;
+
+    for (; tenths >= 10240 && i + 1 < sizeof(units) / sizeof(units[0]); i++)
+        tenths = (tenths + 512) / 1024;
+    if (i == 0 || tenths >= 1000)
+        buf_printf(out, "%" PRIu64 " %s", (tenths + 5) / 10, units[i]);
+    else
+        buf_printf(out, "%" PRIu64 ".%" PRIu64 " %s", tenths / 10, tenths % 10, units[i]);
+}
+
+/* People need no more than three digits behind small numbers, and none behind large ones. */
+static uint64_t rounded(uint64_t thousandths, enum figure_unit unit)
+{
+    uint64_t least = unit == FIGURE_UNIT_PERCENT ? 10 : 1; /* 0.699 % are seven ticks of a clock */
+    uint64_t to = thousandths < 1000 ? least : thousandths < 100000 ? 100 : 1000;
+
+    return (thousandths + to / 2) / to * to;
+}
+
+void chart_metric(struct buf *out, enum figure_unit unit, uint64_t value)
+{
+    static const char *const behind[] = {[FIGURE_UNIT_COUNT] = "",
+                                         [FIGURE_UNIT_PERCENT] = " %",
+                                         [FIGURE_UNIT_PER_SECOND] = "/s",
+                                         [FIGURE_UNIT_MS] = " ms"};
+
+    if (unit == FIGURE_UNIT_BYTES || unit == FIGURE_UNIT_BYTES_PER_SECOND) {
+        bytes_figure(out, value);
+        buf_str(out, unit == FIGURE_UNIT_BYTES ? "" : "/s");
+        return;
+    }
+    view_metric(out, unit, rounded(value, unit));
+    if ((size_t)unit < sizeof(behind) / sizeof(behind[0]))
+        buf_str(out, behind[unit]);
+}
+
+/* ---- drawing ---- */
+
+struct range { /* of one series */
+    uint64_t largest, last, sum;
+    uint32_t n;
+};
+
+static struct range range_of(const struct history_values_series *s)
+{
+    struct range r = {0};
+
+    for (uint32_t i = 0; i < s->values_n; i++) {
+        if (!s->values[i])
+            continue;
+        r.last = s->values[i] - 1;
+        r.largest = r.last > r.largest ? r.last : r.largest;
+        r.sum += r.last;
+        r.n++;
+    }
+    return r;
+}
+
+static void title(struct buf *out, const struct history_values_series *s, const struct range *r,
+                  bool ahead)
+{
+    safe_line(out, s->series);
+    if (r->n == 0) {
+        buf_str(out, "  no data in this period\n");
+        return;
+    }
+    buf_str(out, ahead ? "  in the next 2 days" : "  now ");
+    if (!ahead)
+        chart_metric(out, s->unit, r->last);
+    buf_str(out, ", mean ");
+    chart_metric(out, s->unit, r->sum / r->n);
+    buf_str(out, ", largest ");
+    chart_metric(out, s->unit, r->largest);
+    buf_byte(out, '\n');
+}
+
+static void label(struct buf *out, enum figure_unit unit, uint64_t value, bool shown)
+{
+    struct buf text = {0};
+
+    if (shown)
+        chart_metric(&text, unit, value);
+    buf_printf(out, "%*s ", CHART_LABEL - 1, buf_cstr(&text));
+    buf_deinit(&text);
+}
+
+/* How much of this line's height a value fills, in LEVELS. */
+static unsigned filled(uint64_t value, uint64_t largest, unsigned line)
+{
+    uint64_t all = CHART_HEIGHT * LEVELS;
+    uint64_t level = largest >> 48 ? (value >> 16) * all / (largest >> 16) : value * all / largest;
+    uint64_t below = (uint64_t)line * LEVELS;
+
+    if (level == 0 && value > 0)
+        level = 1;
+    return level <= below ? 0 : level - below >= LEVELS ? LEVELS : (unsigned)(level - below);
+}
+
+static void cell(struct buf *out, unsigned level, bool blocks)
+{
+    static const char *const eighths[] = {" ", "▁", "▂", "▃", "▄", "▅", "▆", "▇", "█"};
+
+    if (blocks)
+        buf_str(out, eighths[level]);
+    else
+        buf_byte(out, level == 0 ? ' ' : level < LEVELS / 2 ? '.' : '#');
+}
+
+static void draw_line(struct buf *out, const struct history_values_series *s, uint64_t largest,
+                      unsigned line, unsigned width, bool blocks)
+{
+    label(out, s->unit, line ? largest : 0, line == CHART_HEIGHT - 1 || line == 0);
+    for (unsigned x = 0; x < width; x++) {
+        uint32_t step = (uint32_t)((uint64_t)x * s->values_n / width);
+
+        if (s->values[step])
+            cell(out, filled(s->values[step] - 1, largest, line), blocks);
+        else
+            buf_str(out, line == 0 ? "." : " "); /* a gap is no 0 */
+    }
+    while (out->len && out->data[out->len - 1] == ' ')
+        out->len--;
+    buf_byte(out, '\n');
+}
+
+/* "16:05" of 2026-12-23T16:05:00.000Z, with the day where it is long ago. */
+static void time_of(struct buf *out, int64_t wall_ms, bool day)
+{
+    struct rfc3339 t = rfc3339_text(wall_ms);
+
+    if (day)
+        buf_printf(out, "%.10s ", t.s);
+    buf_printf(out, "%.5s", t.s + 11);
+}
+
+static void axis(struct buf *out, const struct history_values *h, unsigned width)
+{
+    int64_t to_ms = h->from_ms + (int64_t)h->step_ms * h->steps;
+    bool days = to_ms - h->from_ms > 86400000;
+    struct buf from = {0}, to = {0};
+
+    time_of(&from, h->from_ms, days);
+    time_of(&to, to_ms, days);
+    buf_str(&to, " UTC");
+    buf_printf(out, "%*s%-*s%s\n", CHART_LABEL, "",
+               (int)(width > to.len ? width - to.len : from.len + 1), buf_cstr(&from),
+               buf_cstr(&to));
+    buf_deinit(&from);
+    buf_deinit(&to);
+}
+
+static void draw(struct buf *out, const struct history_values *h, unsigned columns, bool blocks,
+                 bool ahead)
+{
+    unsigned width =
+        columns > CHART_LABEL + CHART_MIN_WIDTH ? columns - CHART_LABEL - 1 : CHART_MIN_WIDTH;
+
+    for (uint32_t i = 0; i < h->series_n; i++) {
+        const struct history_values_series *s = &h->series[i];
+        struct range r = range_of(s);
+
+        title(out, s, &r, ahead);
+        for (unsigned line = CHART_HEIGHT; r.n > 0 && line-- > 0;)
+            draw_line(out, s, r.largest ? r.largest : 1, line, width, blocks);
+        if (r.n > 0)
+            axis(out, h, width);
+        if (!forecast_is_empty(s->forecast))
+            forecast_line(out, s->unit, s->forecast);
+    }
+}
+
+void chart_draw(struct buf *out, const struct history_values *h, unsigned columns, bool blocks)
+{
+    draw(out, h, columns, blocks, /* ahead= */ false);
+}
+
+void chart_ahead(struct buf *out, const struct history_values *h, unsigned columns, bool blocks)
+{
+    draw(out, h, columns, blocks, /* ahead= */ true);
+}
+
+/* ---- as a table ---- */
+
+void chart_table(struct buf *out, const struct history_values *h)
+{
+    buf_printf(out, "%-20s", "TIME");
+    for (uint32_t i = 0; i < h->series_n; i++) {
+        buf_str(out, "  ");
+        safe_line(out, h->series[i].series);
+    }
+    buf_byte(out, '\n');
+    for (uint32_t step = 0; step < h->steps; step++) {
+        bool any = false;
+
+        for (uint32_t i = 0; i < h->series_n; i++)
+            any = any || (step < h->series[i].values_n && h->series[i].values[step]);
+        if (!any)
+            continue;
+        buf_printf(out, "%.19sZ", rfc3339_text(h->from_ms + (int64_t)step * h->step_ms).s);
+        for (uint32_t i = 0; i < h->series_n; i++) {
+            const struct history_values_series *s = &h->series[i];
+            struct buf value = {0};
+
+            if (step < s->values_n && s->values[step])
+                chart_metric(&value, s->unit, s->values[step] - 1);
+            buf_printf(out, "  %*s", (int)safe_width(s->series),
+                       value.len ? buf_cstr(&value) : "-");
+            buf_deinit(&value);
+        }
+        buf_byte(out, '\n');
+    }
+}

@@ -1,0 +1,33 @@
+#ifndef KITH_VIEW_DIAGNOSTICS_H
+#define KITH_VIEW_DIAGNOSTICS_H
+/*
+ * What `kith` and the services of its add-ons print on stderr. With -o json an error is an object on a line of its
+ * own: {"error": "...", "code": "..."}. The wording may change between releases, but the codes do not:
+ * docs/reference/command-line.md lists them.
+ */
+#include "lib/base/buf.h"
+
+/* Exit statuses. The last: the reader of the output has exited. It is the status after SIGPIPE (128 + 13). */
+enum { KITH_DONE = 0, KITH_FAILED = 1, KITH_USAGE = 2, KITH_UNREAD = 141 };
+
+/* From now on, or not. */
+void say_as_json(bool on);
+bool say_is_json(void);
+
+/* Print "kith: ..."; return KITH_FAILED. */
+int kith_failed(const char *format, ...) __attribute__((format(printf, 1, 2)));
+int kith_failed_with(const char *code, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
+/* Prints a usage error and how to get help. Returns KITH_USAGE. */
+int kith_misused(const char *format, ...) __attribute__((format(printf, 1, 2)));
+/* Names the command whose help kith_misused() refers to. The string is borrowed. */
+void say_command(const char *name);
+
+/* Progress, for people who wait: a line. */
+void kith_tell(const char *format, ...) __attribute__((format(printf, 1, 2)));
+
+/* What is wrong with a file, line by line; nothing when that is empty. */
+void kith_tell_report(const struct buf *report);
+
+#endif

@@ -1,0 +1,40 @@
+#include "formats/view/flag_outcome.h"
+
+#include <math.h>
+
+#define Z_975 1.959964
+
+double flag_outcome_mean(const struct flag_arm *arm)
+{
+    return (double)arm->sum / (double)arm->scores / 1000;
+}
+
+static double variance_of_mean(const struct flag_arm *arm)
+{
+    long double n = arm->scores, sum = arm->sum;
+    long double squares = ldexpl(arm->squares_high, 64) + arm->squares_low;
+
+    return fmax(0, (double)((squares - sum * sum / n) / (n - 1) / n / 1e6L));
+}
+
+bool flag_outcome(const struct flag_arm *arm, const struct flag_arm *beside,
+                  struct flag_outcome *ret)
+{
+    if (arm->scores < FLAG_OUTCOME_SCORES || beside->scores < FLAG_OUTCOME_SCORES)
+        return false;
+    double a = variance_of_mean(arm), b = variance_of_mean(beside);
+
+    ret->difference = flag_outcome_mean(arm) - flag_outcome_mean(beside);
+    if (a + b <= 0) {
+        ret->low = ret->high = ret->difference;
+        return ret->difference != 0;
+    }
+    /* Student's quantile by the first term of its expansion, at Satterthwaite's degrees of freedom. */
+    double freedom = (a + b) * (a + b) /
+                     (a * a / (double)(arm->scores - 1) + b * b / (double)(beside->scores - 1));
+    double half = (Z_975 + (pow(Z_975, 3) + Z_975) / (4 * freedom)) * sqrt(a + b);
+
+    ret->low = ret->difference - half;
+    ret->high = ret->difference + half;
+    return true;
+}

@@ -1,0 +1,20 @@
+#ifndef KITH_VIEW_FLAG_OUTCOME_H
+#define KITH_VIEW_FLAG_OUTCOME_H
+/*
+ * The result of an experiment: the difference of two means with its 95 % confidence interval, by Welch's standard
+ * error. It assumes one score per user, and a single evaluation at a time chosen in advance.
+ */
+#include "core/wire/gen/flag.h"
+
+#define FLAG_OUTCOME_SCORES 30u /* of each value: with fewer the mean is too far from normal */
+
+struct flag_outcome {
+    double difference, low, high;
+};
+
+double flag_outcome_mean(const struct flag_arm *arm); /* it has scores */
+/* False: there are too few scores, or none differ. */
+bool flag_outcome(const struct flag_arm *arm, const struct flag_arm *beside,
+                  struct flag_outcome *ret);
+
+#endif

@@ -1,0 +1,246 @@
+#include "formats/view/graph_tree.h"
+
+#include "formats/view/safe.h"
+#include "formats/view/view_table.h"
+
+#include <stdlib.h>
+
+#define DEPTH_MOST 12 /* 48 columns of lines */
+
+struct link {
+    const struct edge_info *edge;
+    struct vertex *from, *to; /* `to` is NULL when it is missing */
+    struct link *next_out, *next_in;
+};
+
+struct vertex {
+    const struct node_info *node;
+    struct link *out, *in; /* in the order of the answer */
+    bool drawn;            /* with what it uses, or it is about to be */
+    bool used, uses;       /* by, and of, the service that is asked about */
+    struct vertex *next;   /* of those that are still to be looked at */
+};
+
+struct index {
+    struct vertex *vertices; /* by name */
+    uint32_t count;
+    struct link *links; /* one for each edge */
+};
+
+static int by_name(const void *a, const void *b)
+{
+    const struct vertex *x = a, *y = b;
+
+    return bytes_compare(x->node->name, y->node->name);
+}
+
+static struct vertex *find(const struct index *x, struct bytes name)
+{
+    struct node_info node = {.name = name};
+
+    return bsearch(&(struct vertex){.node = &node}, x->vertices, x->count, sizeof(*x->vertices),
+                   by_name);
+}
+
+static struct index index_of(const struct service_graph *g, struct arena *mem)
+{
+    struct index x = {.vertices = arena_array(mem, g->nodes_n + 1, sizeof(*x.vertices)),
+                      .count = g->nodes_n,
+                      .links = arena_array(mem, g->edges_n, sizeof(*x.links))};
+
+    for (uint32_t k = 0; k < g->nodes_n; k++)
+        x.vertices[k].node = &g->nodes[k];
+    qsort(x.vertices, x.count, sizeof(*x.vertices), by_name);
+    for (uint32_t k = g->edges_n; k-- > 0;) {
+        struct link *l = &x.links[k];
+
+        *l = (struct link){.edge = &g->edges[k],
+                           .from = find(&x, g->edges[k].from),
+                           .to = find(&x, g->edges[k].to)};
+        if (!l->from)
+            continue;
+        l->next_out = l->from->out;
+        l->from->out = l;
+        if (!l->to)
+            continue;
+        l->next_in = l->to->in;
+        l->to->in = l;
+    }
+    return x;
+}
+
+/* ---- around one ---- */
+
+static void mark(struct vertex *first, bool upwards)
+{
+    first->next = NULL;
+    for (struct vertex *todo = first; todo;) {
+        const struct vertex *v = todo;
+
+        todo = v->next;
+        for (const struct link *l = upwards ? v->in : v->out; l;
+             l = upwards ? l->next_in : l->next_out) {
+            struct vertex *other = upwards ? l->from : l->to;
+
+            if (!other || (upwards ? other->uses : other->used))
+                continue;
+            *(upwards ? &other->uses : &other->used) = true;
+            other->next = todo;
+            todo = other;
+        }
+    }
+}
+
+bool graph_tree_around(struct service_graph *ret, const struct service_graph *g, struct bytes name,
+                       struct arena *mem)
+{
+    struct index x = index_of(g, mem);
+    struct vertex *centre = find(&x, name);
+    struct node_info *nodes = arena_array(mem, g->nodes_n, sizeof(*nodes));
+    struct edge_info *edges = arena_array(mem, g->edges_n, sizeof(*edges));
+
+    if (!centre)
+        return false;
+    centre->used = centre->uses = true;
+    mark(centre, /* upwards= */ true);
+    mark(centre, /* upwards= */ false);
+    *ret = (struct service_graph){.nodes = nodes, .edges = edges};
+    for (uint32_t k = 0; k < x.count; k++) {
+        if (x.vertices[k].used || x.vertices[k].uses)
+            nodes[ret->nodes_n++] = *x.vertices[k].node;
+    }
+    for (uint32_t k = 0; k < g->edges_n; k++) {
+        const struct link *l = &x.links[k];
+
+        if (l->from && (l->from->used || (l->to && l->to->uses)))
+            edges[ret->edges_n++] = *l->edge;
+    }
+    return true;
+}
+
+/* ---- drawing ---- */
+
+struct drawing {
+    struct buf *out;
+    struct graph_tree_style style;
+    const struct link *path[DEPTH_MOST]; /* from the root to the line that is being drawn */
+    struct vertex *first, *last;         /* where trees go on that got too deep */
+};
+
+static void print_service(const struct drawing *d, const struct node_info *n)
+{
+    const char *word = n->healthy >= n->count ? "healthy" : n->healthy ? "warning" : "unhealthy";
+    const char *colour =
+        d->style.colours && n->count ? view_table_colour("STATE", bytes_str(word)) : NULL;
+
+    safe_line(d->out, n->name);
+    buf_printf(d->out, "  %s%u/%u%s", colour ? colour : "", n->healthy, n->count,
+               colour ? VIEW_COLOUR_END : "");
+}
+
+static void print_branch(const struct drawing *d, unsigned depth)
+{
+    const struct link *l = d->path[depth];
+    bool loose = l->edge->wants || l->edge->held;
+
+    for (unsigned k = 0; k < depth; k++)
+        buf_str(d->out, !d->path[k]->next_out ? "    " : d->style.unicode ? "│   " : "|   ");
+    if (d->style.unicode)
+        buf_printf(d->out, "%s%s ", l->next_out ? "├" : "└", loose ? "╌╌" : "──");
+    else
+        buf_printf(d->out, "%s%s ", l->next_out ? "|" : "`", loose ? ".." : "--");
+}
+
+static void print_edge(const struct drawing *d, unsigned depth)
+{
+    const struct link *l = d->path[depth];
+
+    print_branch(d, depth);
+    if (l->to) {
+        print_service(d, l->to->node);
+    } else {
+        safe_line(d->out, l->edge->to);
+        buf_str(d->out, "  missing");
+    }
+    if (l->edge->wants)
+        buf_str(d->out, "  optional");
+    if (l->edge->on_loss != ON_LOSS_IGNORE)
+        buf_printf(d->out, "  on loss: %s", on_loss_name(l->edge->on_loss));
+    if (l->edge->held) {
+        buf_str(d->out, "  HELD OUT: ");
+        safe_line(d->out, l->edge->why.len ? l->edge->why : bytes_str("it would create a cycle"));
+    }
+}
+
+/* Ends the line. True: what the service uses is to follow right below. */
+static bool unfolds(struct drawing *d, unsigned depth)
+{
+    const struct link *l = d->path[depth];
+    bool has_more = l->to && l->to->out && !l->edge->held;
+    bool here = has_more && !l->to->drawn && !l->edge->wants && depth + 1 < DEPTH_MOST;
+
+    if (has_more && !here)
+        buf_str(d->out, "  (*)");
+    buf_byte(d->out, '\n');
+    if (!l->to || l->to->drawn || l->edge->held || (has_more && l->edge->wants))
+        return false;
+    l->to->drawn = true;
+    if (has_more && !here) {
+        *(d->first ? &d->last->next : &d->first) = l->to;
+        d->last = l->to;
+    }
+    return here;
+}
+
+static void draw_tree(struct drawing *d, const struct vertex *root)
+{
+    unsigned depth = 0;
+
+    print_service(d, root->node);
+    buf_byte(d->out, '\n');
+    d->path[0] = root->out;
+    while (d->path[depth]) {
+        print_edge(d, depth);
+        if (unfolds(d, depth)) {
+            d->path[depth + 1] = d->path[depth]->to->out;
+            depth++;
+            continue;
+        }
+        while (depth && !d->path[depth]->next_out)
+            depth--;
+        d->path[depth] = d->path[depth]->next_out;
+    }
+}
+
+static void draw_from(struct drawing *d, struct vertex *root)
+{
+    root->drawn = true;
+    d->first = d->last = root;
+    for (; d->first; d->first = d->first->next)
+        draw_tree(d, d->first);
+}
+
+/* Which of the rounds draws it, unless a tree has by then: what nobody uses, what nobody needs, all else. */
+static unsigned round_of(const struct vertex *v)
+{
+    for (const struct link *l = v->in; l; l = l->next_in) {
+        if (!l->edge->wants && !l->edge->held)
+            return 2;
+    }
+    return v->in ? 1 : 0;
+}
+
+void graph_tree_draw(struct buf *out, const struct service_graph *g, struct graph_tree_style style)
+{
+    struct arena mem = {0};
+    struct index x = index_of(g, &mem);
+    struct drawing d = {.out = out, .style = style};
+
+    for (unsigned round = 0; round < 3; round++) {
+        for (uint32_t k = 0; k < x.count; k++) {
+            if (!x.vertices[k].drawn && round_of(&x.vertices[k]) == round)
+                draw_from(&d, &x.vertices[k]);
+        }
+    }
+    arena_deinit(&mem);
+}

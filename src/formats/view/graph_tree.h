@@ -1,0 +1,28 @@
+#ifndef KITH_VIEW_GRAPH_TREE_H
+#define KITH_VIEW_GRAPH_TREE_H
+/*
+ * Draws the dependency graph for a terminal, as trees with each service's dependencies below it. A shared dependency is
+ * expanded once, so a drawing has one line per edge and at most one more per service. A tree that gets too deep
+ * continues as a separate tree.
+ *
+ *     web  2/2
+ *     ├── api  3/3  on loss: wait
+ *     │   └── db  1/1
+ *     └╌╌ cache  0/1  optional
+ */
+#include "core/wire/gen/client.h"
+#include "lib/base/buf.h"
+
+struct graph_tree_style {
+    bool unicode; /* else ASCII */
+    bool colours;
+};
+
+/* All of it: first the services that nobody needs. */
+void graph_tree_draw(struct buf *out, const struct service_graph *g, struct graph_tree_style style);
+
+/* What of `g` concerns one service: all that it uses, and all that uses it, in `mem`. False: there is none. */
+bool graph_tree_around(struct service_graph *ret, const struct service_graph *g, struct bytes name,
+                       struct arena *mem);
+
+#endif

@@ -1,0 +1,91 @@
+#include "formats/view/network_fields.h"
+
+#include "core/wire/gen/https.h"
+#include "core/wire/gen/ingress.h"
+#include "core/wire/gen/network.h"
+
+static const struct published_port *published(const void *item)
+{
+    return &((const struct port_info *)item)->published;
+}
+
+static json_t *range(unsigned first, unsigned more)
+{
+    if (!first)
+        return json_null();
+    return more ? json_sprintf("%u-%u", first, first + more) : json_sprintf("%u", first);
+}
+
+static json_t *address(const void *item)
+{
+    struct bytes text = published(item)->address;
+
+    return text.len ? json_stringn((const char *)text.data, text.len) : json_string("0.0.0.0");
+}
+
+static json_t *port(const void *item)
+{
+    return range(published(item)->port, published(item)->more);
+}
+
+static json_t *inside(const void *item)
+{
+    return range(published(item)->inside, published(item)->more);
+}
+
+static json_t *protocol(const void *item)
+{
+    return json_string(port_protocol_name(published(item)->protocol));
+}
+
+static json_t *hosts(const void *item)
+{
+    return json_string(published(item)->local ? "local" : "all");
+}
+
+static const struct column port_items[] = {
+    {.name = "service", .title = "SERVICE", .field = "service"},
+    {.name = "stack", .title = "STACK", .wide = true, .field = "stack"},
+    {.name = "hosts", .title = "HOSTS", .as = COLUMN_MADE, .make = hosts},
+    {.name = "address", .title = "ADDRESS", .as = COLUMN_MADE, .make = address},
+    {.name = "port", .title = "PORT", .as = COLUMN_MADE, .make = port},
+    {.name = "inside", .title = "INSIDE", .as = COLUMN_MADE, .make = inside},
+    {.name = "protocol", .title = "PROTOCOL", .as = COLUMN_MADE, .make = protocol},
+    {.name = "service_address",
+     .title = "SERVICE ADDRESS",
+     .wide = true,
+     .field = "service_address"},
+    {.name = "problem", .title = "PROBLEM", .field = "problem"},
+};
+COLUMNS(port, port_info);
+
+static const struct column ingress_items[] = {
+    {.name = "hosts", .title = "HOSTS", .field = "hosts"},
+    {.name = "selected", .title = "SELECTED", .field = "selected"},
+    {.name = "http_port", .title = "HTTP PORT", .field = "http_port"},
+    {.name = "https_port", .title = "HTTPS PORT", .field = "https_port"},
+    {.name = "trusted_proxies", .title = "TRUSTED PROXIES", .field = "trusted_proxies"},
+    {.name = "problems", .title = "PROBLEMS", .field = "problems"},
+};
+COLUMNS(ingress, ingress_info);
+
+static const struct column certificate_items[] = {
+    {.name = "name", .title = "NAME", .field = "name"},
+    {.name = "service", .title = "SERVICE", .field = "service"},
+    {.name = "state", .title = "STATE", .field = "state"},
+    {.name = "source", .title = "SOURCE", .field = "source", .wide = true},
+    {.name = "issuer", .title = "ISSUER", .field = "issuer"},
+    {.name = "expires", .title = "EXPIRES", .field = "expires_ms", .as = COLUMN_TIME},
+    {.name = "next_attempt", .title = "NEXT ATTEMPT", .field = "next_ms", .as = COLUMN_TIME},
+    {.name = "message", .title = "MESSAGE", .field = "message"},
+};
+COLUMNS(certificate, certificate_info);
+
+static const struct column https_items[] = {
+    {.name = "enabled", .title = "ENABLED", .field = "enabled"},
+    {.name = "email", .title = "EMAIL", .field = "email"},
+    {.name = "directory", .title = "CA", .field = "directory"},
+    {.name = "provider", .title = "DNS PROVIDER", .field = "provider"},
+    {.name = "zones", .title = "DNS ZONES", .field = "zones"},
+};
+COLUMNS(https, https_info);

@@ -1,0 +1,8 @@
+#ifndef KITH_VIEW_NETWORK_FIELDS_H
+#define KITH_VIEW_NETWORK_FIELDS_H
+/* The output fields of published ports, the ingress and its certificates. */
+#include "formats/view/column.h"
+
+extern const struct columns port_columns, ingress_columns, certificate_columns, https_columns;
+
+#endif

@@ -1,0 +1,46 @@
+#include "formats/view/roff.h"
+
+void roff_text(struct buf *out, const char *text)
+{
+    bool begins = true; /* a line, where a dot or a quote would be a request */
+
+    for (const char *c = text; *c; c++) {
+        if (begins && (*c == '.' || *c == '\''))
+            buf_str(out, "\\&");
+        if (*c == '\\')
+            buf_str(out, "\\e");
+        else if (*c == '-')
+            buf_str(out, "\\-");
+        else
+            buf_byte(out, (uint8_t)*c);
+        begins = *c == '\n';
+    }
+    if (!begins)
+        buf_byte(out, '\n');
+}
+
+void roff_item(struct buf *out, const char *term, const char *text)
+{
+    buf_str(out, ".TP\n\\fB");
+    for (const char *c = term; *c; c++) {
+        if (*c == '-' || *c == '\\')
+            buf_str(out, *c == '-' ? "\\-" : "\\e");
+        else
+            buf_byte(out, (uint8_t)*c);
+    }
+    buf_str(out, "\\fR\n");
+    roff_text(out, text);
+}
+
+void roff_section(struct buf *out, const char *title)
+{
+    buf_printf(out, ".SH %s\n", title);
+}
+
+void roff_title(struct buf *out, const char *name, int section, const char *version,
+                const char *summary)
+{
+    buf_printf(out, ".TH %s %d \"\" \"Kith %s\" \"Kith\"\n", name, section, version);
+    roff_section(out, "NAME");
+    buf_printf(out, "%s \\- %s\n", name, summary);
+}

@@ -1,0 +1,273 @@
+#include "formats/view/sla_report.h"
+
+#include "formats/view/rfc3339.h"
+#include "formats/view/safe.h"
+#include "formats/view/view_yaml.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#define DAY_MS (24 * 3600 * INT64_C(1000))
+#define ALL    1000000u /* ppm */
+
+const struct sla_span sla_spans[SLA_SPANS] = {
+    {"day", DAY_MS}, {"week", 7 * DAY_MS}, {"month", 30 * DAY_MS}};
+
+/* ---- what was kept ---- */
+
+struct sla_kept sla_kept(const struct history_values_series *const *series, uint32_t n,
+                         uint32_t promised_ppm, int64_t span_ms)
+{
+    uint64_t sum = 0, known = 0, steps = 0;
+
+    for (uint32_t i = 0; i < n; i++) {
+        steps += series[i]->values_n;
+        for (uint32_t k = 0; k < series[i]->values_n; k++) {
+            if (!series[i]->values[k])
+                continue;
+            sum += series[i]->values[k] - 1; /* thousandths of a percent: up to 100,000 */
+            known++;
+        }
+    }
+    if (!known)
+        return (struct sla_kept){.share_ppm = SLA_UNKNOWN};
+    uint32_t share_ppm = (uint32_t)(sum * 10 / known);
+
+    share_ppm = share_ppm < ALL ? share_ppm : ALL;
+    int64_t measured_ms = (int64_t)((uint64_t)span_ms * known / steps);
+
+    return (struct sla_kept){
+        .share_ppm = share_ppm,
+        .left_ms = (span_ms * (ALL - promised_ppm) - measured_ms * (ALL - share_ppm)) / ALL};
+}
+
+static uint32_t first_span(const struct sla_report *r)
+{
+    return r->only_month ? SLA_MONTH : SLA_DAY;
+}
+
+static void put_share(struct buf *out, uint32_t ppm)
+{
+    if (ppm == SLA_UNKNOWN)
+        buf_str(out, "-");
+    else
+        buf_printf(out, "%" PRIu32 ".%03" PRIu32 " %%", ppm / 10000, ppm % 10000 / 10);
+}
+
+static void put_left(struct buf *out, const struct sla_kept *k)
+{
+    int64_t s = (k->left_ms < 0 ? -k->left_ms : k->left_ms) / 1000;
+
+    if (k->share_ppm == SLA_UNKNOWN)
+        buf_str(out, "-");
+    else if (s >= 3600)
+        buf_printf(out, "%s%" PRId64 "h%02" PRId64 "m", k->left_ms < 0 ? "-" : "", s / 3600,
+                   s % 3600 / 60);
+    else
+        buf_printf(out, "%s%" PRId64 "m%02" PRId64 "s", k->left_ms < 0 ? "-" : "", s / 60, s % 60);
+}
+
+static void put_cost(struct buf *out, uint64_t cents)
+{
+    if (cents)
+        buf_printf(out, "%" PRIu64 ".%02" PRIu64, cents / 100, cents % 100);
+    else
+        buf_str(out, "-");
+}
+
+/* One promise of a service, with what became of it. */
+struct promise {
+    const char *what;
+    char promised[32];
+    const struct sla_kept *kept;
+};
+
+static uint32_t promises_of(const struct sla_service *s, struct promise ret[2])
+{
+    struct buf text = {0};
+    uint32_t n = 0;
+
+    if (s->available_ppm) {
+        put_share(&text, s->available_ppm);
+        ret[n] = (struct promise){.what = "available", .kept = s->available};
+        snprintf(ret[n++].promised, sizeof(ret[0].promised), "%s", buf_cstr(&text));
+    }
+    if (s->latency_p95_ms) {
+        ret[n] = (struct promise){.what = "latency_p95", .kept = s->in_time};
+        snprintf(ret[n++].promised, sizeof(ret[0].promised), "%" PRIu32 " ms", s->latency_p95_ms);
+    }
+    buf_deinit(&text);
+    return n;
+}
+
+/* ---- for people ---- */
+
+static void pad(struct buf *out, size_t from, size_t width)
+{
+    do
+        buf_byte(out, ' ');
+    while (out->len - from < width);
+}
+
+void sla_report_table(struct buf *out, const struct sla_report *r)
+{
+    size_t from = out->len;
+
+    buf_str(out, "SERVICE");
+    pad(out, from, 20);
+    buf_str(out, "PROMISED             ");
+    for (uint32_t span = first_span(r); span < SLA_SPANS; span++) {
+        from = out->len;
+        buf_printf(out, "%s", sla_spans[span].name);
+        pad(out, from, 11);
+        buf_str(out, "LEFT     ");
+    }
+    buf_str(out, "COST A MONTH\n");
+    for (uint32_t i = 0; i < r->services_n; i++) {
+        struct promise all[2];
+
+        for (uint32_t p = 0, n = promises_of(&r->services[i], all); p < n; p++) {
+            from = out->len;
+            safe_line(out, r->services[i].name);
+            pad(out, from, 20);
+            buf_printf(out, "%s %s", all[p].what, all[p].promised);
+            pad(out, from, 41);
+            for (uint32_t span = first_span(r); span < SLA_SPANS; span++) {
+                from = out->len;
+                put_share(out, all[p].kept[span].share_ppm);
+                pad(out, from, 11);
+                put_left(out, &all[p].kept[span]);
+                pad(out, from, 20);
+            }
+            put_cost(out, p ? 0 : r->services[i].cost_cents);
+            buf_byte(out, '\n');
+        }
+    }
+}
+
+/* ---- for programs ---- */
+
+static json_t *kept_json(const struct sla_kept *k)
+{
+    if (k->share_ppm == SLA_UNKNOWN)
+        return json_null();
+    return json_pack("{s:f, s:I}", "percent", k->share_ppm / 10000.0, "left_ms",
+                     (json_int_t)k->left_ms);
+}
+
+void sla_report_json(struct buf *out, const struct sla_report *r)
+{
+    json_t *services = json_array();
+
+    for (uint32_t i = 0; i < r->services_n; i++) {
+        const struct sla_service *s = &r->services[i];
+        json_t *one = json_pack("{s:s%}", "service", s->name.data, s->name.len);
+        struct promise all[2];
+
+        for (uint32_t p = 0, n = promises_of(s, all); p < n; p++) {
+            json_t *promise = json_pack("{s:s}", "promised", all[p].promised);
+
+            for (uint32_t span = first_span(r); span < SLA_SPANS; span++)
+                json_object_set_new(promise, sla_spans[span].name, kept_json(&all[p].kept[span]));
+            json_object_set_new(one, all[p].what, promise);
+        }
+        json_object_set_new(one, "cost_a_month",
+                            s->cost_cents ? json_real((double)s->cost_cents / 100) : json_null());
+        json_array_append_new(services, one);
+    }
+    view_json_write(out, services, JSON_INDENT(2));
+    buf_byte(out, '\n');
+    json_decref(services);
+}
+
+static void put_csv(struct buf *out, struct bytes text)
+{
+    buf_byte(out, '"');
+    if (text.len && strchr("=+-@\t\r", text.data[0]))
+        buf_byte(out, '\'');
+    for (size_t i = 0; i < text.len; i++) {
+        if (text.data[i] == '"')
+            buf_byte(out, '"');
+        buf_byte(out, text.data[i]);
+    }
+    buf_byte(out, '"');
+}
+
+void sla_report_csv(struct buf *out, const struct sla_report *r)
+{
+    buf_str(out, "service,what,promised,span,kept_percent,left_seconds,cost_a_month\r\n");
+    for (uint32_t i = 0; i < r->services_n; i++) {
+        struct promise all[2];
+
+        for (uint32_t p = 0, n = promises_of(&r->services[i], all); p < n; p++) {
+            for (uint32_t span = first_span(r); span < SLA_SPANS; span++) {
+                const struct sla_kept *k = &all[p].kept[span];
+
+                put_csv(out, r->services[i].name);
+                buf_printf(out, ",%s,%s,%s,", all[p].what, all[p].promised, sla_spans[span].name);
+                if (k->share_ppm != SLA_UNKNOWN)
+                    buf_printf(out, "%" PRIu32 ".%04" PRIu32 ",%" PRId64 ",", k->share_ppm / 10000,
+                               k->share_ppm % 10000, k->left_ms / 1000);
+                else
+                    buf_str(out, ",,");
+                if (r->services[i].cost_cents)
+                    put_cost(out, r->services[i].cost_cents);
+                buf_str(out, "\r\n");
+            }
+        }
+    }
+}
+
+/* ---- a page ---- */
+
+static void put_html(struct buf *out, struct bytes text)
+{
+    for (size_t i = 0; i < text.len; i++) {
+        uint8_t c = text.data[i];
+
+        if (c == '<' || c == '>' || c == '&' || c == '"' || c == '\'')
+            buf_printf(out, "&#%u;", c);
+        else
+            buf_byte(out, c);
+    }
+}
+
+static const char head[] =
+    "<!doctype html>\n"
+    "<html lang=\"en\"><meta charset=\"utf-8\"><title>SLO report</title>\n"
+    "<style>body{font:16px/1.5 system-ui,sans-serif;margin:2rem;color:#1a1a1a;background:#fff}"
+    "table{border-collapse:collapse}"
+    "td,th{padding:.3rem .8rem;text-align:right;border-bottom:1px solid #ccc}"
+    "th:first-child,td:first-child{text-align:left}.used{color:#a00000;font-weight:bold}</style>\n"
+    "<h1>SLO report</h1>\n"
+    "<p>As of ";
+
+void sla_report_html(struct buf *out, const struct sla_report *r)
+{
+    buf_printf(out, "%s%s.</p>\n<table><tr><th scope=\"col\">Service<th scope=\"col\">Promised",
+               head, rfc3339_text(r->at_ms).s);
+    for (uint32_t span = first_span(r); span < SLA_SPANS; span++)
+        buf_printf(out, "<th scope=\"col\">Last %s<th scope=\"col\">Budget left",
+                   sla_spans[span].name);
+    buf_str(out, "<th scope=\"col\">Cost a month\n");
+    for (uint32_t i = 0; i < r->services_n; i++) {
+        struct promise all[2];
+
+        for (uint32_t p = 0, n = promises_of(&r->services[i], all); p < n; p++) {
+            buf_str(out, "<tr><td>");
+            put_html(out, r->services[i].name);
+            buf_printf(out, "<td>%s %s", all[p].what, all[p].promised);
+            for (uint32_t span = first_span(r); span < SLA_SPANS; span++) {
+                buf_str(out, "<td>");
+                put_share(out, all[p].kept[span].share_ppm);
+                buf_str(out, all[p].kept[span].left_ms < 0 ? "<td class=\"used\">" : "<td>");
+                put_left(out, &all[p].kept[span]);
+            }
+            buf_str(out, "<td>");
+            put_cost(out, p ? 0 : r->services[i].cost_cents);
+            buf_byte(out, '\n');
+        }
+    }
+    buf_str(out, "</table>\n</html>\n");
+}

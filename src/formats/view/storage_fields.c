@@ -1,0 +1,115 @@
+#include "formats/view/storage_fields.h"
+
+#include "core/wire/gen/image.h"
+#include "core/wire/gen/snapshot.h"
+#include "core/wire/gen/volume.h"
+#include "lib/base/duration.h"
+
+static json_t *size(const void *item)
+{
+    return column_size(((const struct volume_info *)item)->bytes);
+}
+
+/* A volume that nothing can reach is not shown as ready. */
+static json_t *state(const void *item)
+{
+    const struct volume_info *v = item;
+    bool down = v->host_state != MEMBER_STATE_ALIVE && v->host_state != MEMBER_STATE_SUSPECT;
+
+    return json_string(down && v->state != VOLUME_STATE_REMOVING ? "unavailable"
+                                                                 : volume_state_name(v->state));
+}
+
+static json_t *copy_age_ms(const void *item)
+{
+    const struct copy_info *copy = item;
+
+    return copy->time_ms ? json_integer((json_int_t)copy->age_ms) : json_null();
+}
+
+static const struct column copy_items[] = {
+    {.name = "host", .title = "HOST", .field = "host"},
+    {.name = "up", .title = "UP", .field = "up"},
+    {.name = "time", .title = "TIME", .field = "time_ms", .as = COLUMN_TIME},
+    {.name = "age_ms", .as = COLUMN_MADE, .make = copy_age_ms},
+    {.name = "error", .title = "ERROR", .field = "error"},
+};
+static COLUMNS(copy, copy_info);
+
+/* "h2 (4s), h3 (12m, down)" */
+static json_t *copies(const void *item)
+{
+    const struct volume_info *v = item;
+    struct buf text = {0};
+
+    for (uint32_t i = 0; i < v->copies_n; i++) {
+        buf_printf(&text, "%s" BYTES_FMT " (", i ? ", " : "", BYTES_ARG(v->copies[i].host));
+        if (v->copies[i].time_ms)
+            duration_print_ms(&text, v->copies[i].age_ms);
+        else
+            buf_str(&text, "none");
+        buf_str(&text, v->copies[i].up ? ")" : ", down)");
+    }
+    json_t *value = json_string(!v->copies_n && v->copies_wanted ? "none" : buf_cstr(&text));
+
+    buf_deinit(&text);
+    return value;
+}
+
+static const struct column volume_items[] = {
+    {.name = "name", .title = "NAME", .field = "name"},
+    {.name = "id", .title = "ID", .wide = true, .field = "id"},
+    {.name = "stack", .title = "STACK", .field = "stack"},
+    {.name = "host", .title = "HOST", .field = "host"},
+    {.name = "state", .title = "STATE", .as = COLUMN_MADE, .make = state},
+    {.name = "target", .title = "MOVES TO", .field = "target"},
+    {.name = "bytes", .field = "bytes"},
+    {.title = "SIZE", .as = COLUMN_MADE, .make = size},
+    {.name = "backup", .title = "LAST BACKUP", .field = "backup_ms", .as = COLUMN_TIME},
+    {.name = "copies", .field = "copies", .as = COLUMN_ROWS, .rows = &copy_columns},
+    {.title = "COPIES", .optional = true, .as = COLUMN_MADE, .make = copies},
+    {.name = "copies_wanted", .field = "copies_wanted"},
+    {.name = "failover", .title = "FAILOVER", .optional = true, .field = "failover"},
+    {.name = "aside", .title = "ASIDE", .optional = true, .field = "aside"},
+    {.name = "fallback", .title = "FALLBACK", .optional = true, .field = "fallback"},
+    {.name = "services", .title = "SERVICES", .field = "services"},
+    {.name = "problem", .title = "PROBLEM", .optional = true, .field = "problem"},
+    {.name = "note", .title = "NOTE", .field = "note"},
+};
+COLUMNS(volume, volume_info);
+
+static const struct column volume_snapshot_items[] = {
+    {.name = "id", .title = "SNAPSHOT", .field = "id"},
+    {.name = "time", .title = "TIME", .field = "time_ms", .as = COLUMN_TIME},
+    {.name = "reason", .title = "REASON", .field = "reason"},
+    {.name = "service", .title = "SERVICE", .field = "service"},
+    {.name = "version", .title = "VERSION", .field = "version", .wide = true},
+    {.name = "state", .title = "STATE", .field = "state"},
+    {.name = "host", .title = "HOST", .field = "host"},
+    {.name = "volumes", .title = "VOLUMES", .field = "volumes", .wide = true},
+    {.name = "note", .title = "NOTE", .field = "note"},
+};
+COLUMNS(volume_snapshot, volume_snapshot_info);
+
+static json_t *image_digest(const void *item)
+{
+    return column_short_digest(((const struct image_info *)item)->digest);
+}
+
+static json_t *image_size(const void *item)
+{
+    return column_size(((const struct image_info *)item)->bytes);
+}
+
+static const struct column image_items[] = {
+    {.name = "image", .title = "IMAGE", .field = "image"},
+    {.name = "digest", .field = "digest"},
+    {.title = "DIGEST", .as = COLUMN_MADE, .make = image_digest},
+    {.name = "bytes", .field = "bytes"},
+    {.title = "SIZE", .as = COLUMN_MADE, .make = image_size},
+    {.name = "kept", .title = "KEPT", .field = "kept"},
+    {.name = "services", .title = "SERVICES", .field = "services"},
+    {.name = "copies", .title = "COPIES", .wide = true, .field = "copies"},
+    {.name = "hosts", .title = "HOSTS", .field = "hosts"},
+};
+COLUMNS(image, image_info);

@@ -1,0 +1,12 @@
+#ifndef KITH_VIEW_TELEMETRY_FIELDS_H
+#define KITH_VIEW_TELEMETRY_FIELDS_H
+/* The output of `kith telemetry`. In JSON the settings have the form that PUT /api/v1/telemetry takes. */
+#include "core/wire/gen/telemetry.h"
+#include "formats/view/column.h"
+
+extern const struct columns telemetry_columns;
+
+/* For people: where each signal goes, and a table of the exports. */
+void telemetry_fields_print(struct buf *out, const struct telemetry_info *info, bool colours);
+
+#endif

@@ -1,0 +1,215 @@
+#include "formats/view/view_alerts.h"
+
+#include "formats/view/reply_fields.h"
+#include "formats/view/rfc3339.h"
+#include "formats/view/safe.h"
+#include "formats/view/view_yaml.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define TEXT_MAX 10u /* alerts whose texts a chat shows */
+
+static const char *state_of(const struct alert_info *a)
+{
+    if (a->over_ms)
+        return "over";
+    return a->severity == ALERT_SEVERITY_CRITICAL ? "CRITICAL" : "warning";
+}
+
+static void put_line(struct buf *out, const struct alert_info *a)
+{
+    buf_printf(out, "%s: ", state_of(a));
+    safe_line(out, a->text.len && !a->over_ms ? a->text : a->rule);
+    buf_str(out, " (");
+    safe_line(out, a->subject);
+    buf_str(out, ")\n");
+}
+
+static void put_more(struct buf *out, uint32_t untold, uint32_t more)
+{
+    if (untold)
+        buf_printf(out, "and %u others\n", untold);
+    if (more)
+        buf_printf(out, "%u more are firing, and are only counted\n", more);
+}
+
+/* ---- for programs ---- */
+
+void view_alerts_webhook(struct buf *out, const struct alert_list *list)
+{
+    const struct reply_fields *fields = reply_fields_of(WIRE_ALERT_LIST);
+    json_t *alerts = json_array();
+    struct buf text = {0};
+
+    for (uint32_t i = 0; i < list->alerts_n; i++) {
+        json_array_append_new(alerts, columns_object(fields->columns, &list->alerts[i]));
+        if (i < TEXT_MAX)
+            put_line(&text, &list->alerts[i]);
+    }
+    put_more(&text, list->alerts_n > TEXT_MAX ? list->alerts_n - TEXT_MAX : 0, list->more);
+    json_t *all = json_pack("{s:s%, s:o, s:I}", "text", buf_cstr(&text), text.len, "alerts", alerts,
+                            "more", (json_int_t)list->more);
+
+    view_json_write(out, all, JSON_COMPACT);
+    json_decref(all);
+    buf_deinit(&text);
+}
+
+/* ---- for Alertmanager ---- */
+
+static void set_text(json_t *object, const char *name, struct bytes text)
+{
+    if (text.len)
+        json_object_set_new(object, name, json_stringn((const char *)text.data, text.len));
+}
+
+/* Names the subject by its kind, so that routes can match on a service or a host. */
+static void set_subject_label(json_t *labels, const struct alert_info *a)
+{
+    static const struct {
+        const char *prefix, *label;
+    } kinds[] = {{"service/", "service"}, {"instance/", "service"}, {"member/", "host"},
+                 {"host/", "host"},       {"kith/", "host"},        {"volume/", "volume"},
+                 {"queue/", "queue"},     {"stream/", "stream"}};
+    const uint8_t *slot = a->subject.len ? memchr(a->subject.data, '/', a->subject.len) : NULL;
+    struct bytes name =
+        slot ? bytes_of(a->subject.data, (size_t)(slot - a->subject.data)) : a->subject;
+
+    for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
+        if (bytes_starts(a->series, bytes_str(kinds[i].prefix)))
+            set_text(labels, kinds[i].label, name);
+    }
+}
+
+static json_t *postable_alert(const struct alert_info *a, const struct ulid *cluster,
+                              int64_t now_ms)
+{
+    json_t *labels = json_pack("{ss ss}", "cluster", ulid_text(cluster).s, "severity",
+                               a->severity == ALERT_SEVERITY_CRITICAL ? "critical" : "warning");
+    json_t *annotations = json_object();
+    int64_t ends_ms = a->over_ms ? a->over_ms : now_ms + ALERTS_VALID_MS;
+    /* The times come from different clocks, and Alertmanager rejects an end before the start. */
+    int64_t starts_ms = a->since_ms < ends_ms ? a->since_ms : ends_ms;
+
+    set_text(labels, "alertname", a->rule);
+    set_text(labels, "alert_id", a->id);
+    set_text(labels, "subject", a->subject);
+    set_subject_label(labels, a);
+    set_text(annotations, "summary", a->text);
+    set_text(annotations, "description", a->advice);
+    return json_pack("{so so ss ss}", "labels", labels, "annotations", annotations, "startsAt",
+                     rfc3339_text(starts_ms).s, "endsAt", rfc3339_text(ends_ms).s);
+}
+
+void view_alerts_alertmanager(struct buf *out, const struct alert_list *list,
+                              const struct ulid *cluster, int64_t now_ms)
+{
+    json_t *alerts = json_array();
+    struct buf text = {0};
+
+    for (uint32_t i = 0; i < list->alerts_n; i++)
+        json_array_append_new(alerts, postable_alert(&list->alerts[i], cluster, now_ms));
+    if (list->more) {
+        buf_printf(&text, "%u more alerts are firing, and are only counted", list->more);
+        struct alert_info more = {
+            .rule = bytes_str("more"), .since_ms = now_ms, .text = buf_bytes(&text)};
+
+        json_array_append_new(alerts, postable_alert(&more, cluster, now_ms));
+    }
+    view_json_write(out, alerts, JSON_COMPACT);
+    json_decref(alerts);
+    buf_deinit(&text);
+}
+
+/* ---- by mail ---- */
+
+/* A header holds ASCII, and one line. */
+static void put_ascii(struct buf *out, struct bytes text)
+{
+    for (size_t i = 0; i < text.len; i++)
+        buf_byte(out, text.data[i] >= ' ' && text.data[i] < 127 ? text.data[i] : '?');
+}
+
+static void put_subject(struct buf *out, const struct alert_list *list)
+{
+    buf_str(out, "Subject: [kith] ");
+    if (list->alerts_n) {
+        buf_printf(out, "%s: ", state_of(&list->alerts[0]));
+        put_ascii(out, list->alerts[0].rule);
+        buf_byte(out, ' ');
+        put_ascii(out, list->alerts[0].subject);
+    }
+    if (list->alerts_n > 1)
+        buf_printf(out, " and %u others", list->alerts_n - 1);
+    buf_byte(out, '\n');
+}
+
+void view_alerts_mail(struct buf *out, const struct alert_list *list, struct bytes to)
+{
+    buf_str(out, "To: ");
+    put_ascii(out, to);
+    buf_byte(out, '\n');
+    put_subject(out, list);
+    buf_str(out, "Auto-Submitted: auto-generated\nMIME-Version: 1.0\n"
+                 "Content-Type: text/plain; charset=utf-8\nContent-Transfer-Encoding: 8bit\n\n");
+    for (uint32_t i = 0; i < list->alerts_n && i < ALERTS_MAIL_MAX; i++) {
+        const struct alert_info *a = &list->alerts[i];
+
+        put_line(out, a);
+        buf_printf(out, "  since %s\n", rfc3339_text(a->since_ms).s);
+        if (a->over_ms)
+            buf_printf(out, "  until %s\n", rfc3339_text(a->over_ms).s);
+        if (a->advice.len && !a->over_ms) {
+            buf_str(out, "  ");
+            safe_line(out, a->advice);
+            buf_byte(out, '\n');
+        }
+        buf_byte(out, '\n');
+    }
+    put_more(out, list->alerts_n > ALERTS_MAIL_MAX ? list->alerts_n - ALERTS_MAIL_MAX : 0,
+             list->more);
+}
+
+/* ---- changes ---- */
+
+/* A hash of the fields whose change is worth a new line. */
+static uint64_t hash_alert(const struct alert_info *a)
+{
+    struct bytes parts[] = {a->id, a->acked_by};
+    uint64_t h = UINT64_C(14695981039346656037); /* FNV-1a */
+
+    for (unsigned p = 0; p < 2; p++) {
+        for (size_t i = 0; i < parts[p].len; i++)
+            h = (h ^ parts[p].data[i]) * UINT64_C(1099511628211);
+        h = (h ^ '/') * UINT64_C(1099511628211);
+    }
+    return (h ^ (uint64_t)a->since_ms ^ (uint64_t)a->over_ms << 1) * UINT64_C(1099511628211) ^
+           (uint64_t)a->silenced_ms;
+}
+
+static int compare_hashes(const void *a, const void *b)
+{
+    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
+
+    return x < y ? -1 : x > y;
+}
+
+uint32_t view_alerts_changed(struct view_alerts_seen *seen, const struct alert_list *all,
+                             struct alert_info *ret)
+{
+    uint32_t n = 0;
+
+    for (uint32_t i = 0; i < all->alerts_n; i++) {
+        uint64_t own = hash_alert(&all->alerts[i]);
+
+        if (!bytes_equal_str(all->alerts[i].id, "more") &&
+            !bsearch(&own, seen->hashes, seen->n, sizeof(own), compare_hashes))
+            ret[n++] = all->alerts[i];
+    }
+    seen->n = all->alerts_n;
+    for (uint32_t i = 0; i < all->alerts_n; i++)
+        seen->hashes[i] = hash_alert(&all->alerts[i]);
+    qsort(seen->hashes, seen->n, sizeof(*seen->hashes), compare_hashes);
+    return n;
+}

@@ -1,0 +1,36 @@
+#ifndef KITH_VIEW_ALERTS_H
+#define KITH_VIEW_ALERTS_H
+/* The notifications that alert receivers get (docs/guides/operate/alerting.md). Names and texts from users are
+ * escaped. */
+#include "core/wire/gen/alert.h"
+#include "lib/base/buf.h"
+
+#define ALERTS_MAIL_MAX 50u /* the rest is counted */
+#define ALERTS_VALID_MS                                                                            \
+    INT64_C(300000) /* outlasts several failed resends, and the loss of the sender */
+
+/* {"text": ..., "alerts": [...], "more": N}: `text` is what chats show; each alert is as `kith alerts -o json` has
+ * it. */
+void view_alerts_webhook(struct buf *out, const struct alert_list *list);
+
+/*
+ * The body of POST /api/v2/alerts (Alertmanager's OpenAPI specification, postableAlerts). A firing alert ends
+ * ALERTS_VALID_MS after `now_ms` unless it is sent again.
+ */
+void view_alerts_alertmanager(struct buf *out, const struct alert_list *list,
+                              const struct ulid *cluster, int64_t now_ms);
+
+/* A whole message, with its header. */
+void view_alerts_mail(struct buf *out, const struct alert_list *list, struct bytes to);
+
+struct view_alerts_seen { /* zeroed at first */
+    uint64_t hashes[ALERT_LIST_ALERTS_MAX_ITEMS];
+    uint32_t n;
+};
+
+/* Copies the alerts that differ from those of the previous call to `ret`, which has room for all, and returns their
+ * number. The alert that counts the omitted ones changes too often, and is never included. */
+uint32_t view_alerts_changed(struct view_alerts_seen *seen, const struct alert_list *all,
+                             struct alert_info *ret);
+
+#endif

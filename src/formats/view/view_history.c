@@ -1,0 +1,158 @@
+#include "formats/view/view_history.h"
+
+#include "formats/view/rfc3339.h"
+#include "formats/view/view_forecast.h"
+#include "formats/view/view_yaml.h"
+#include "lib/base/ulid.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+static bool is_whole(enum figure_unit unit)
+{
+    return unit == FIGURE_UNIT_BYTES || unit == FIGURE_UNIT_BYTES_PER_SECOND;
+}
+
+void view_metric(struct buf *out, enum figure_unit unit, uint64_t value)
+{
+    uint64_t part = value % 1000;
+    int digits = 3;
+
+    if (is_whole(unit)) {
+        buf_printf(out, "%" PRIu64, value);
+        return;
+    }
+    buf_printf(out, "%" PRIu64, value / 1000);
+    if (part == 0)
+        return;
+    for (; part % 10 == 0; part /= 10)
+        digits--;
+    buf_printf(out, ".%0*" PRIu64, digits, part);
+}
+
+/* ---- JSON ---- */
+
+static void text(struct buf *out, struct bytes value)
+{
+    json_t *string =
+        value.len ? json_stringn((const char *)value.data, value.len) : json_string("");
+
+    view_json_write(out, string, JSON_ENCODE_ANY);
+    json_decref(string);
+}
+
+static void values(struct buf *out, const struct history_values_series *s)
+{
+    buf_str(out, ", \"values\": [");
+    for (uint32_t i = 0; i < s->values_n; i++) {
+        buf_str(out, i ? ", " : "");
+        if (s->values[i] == 0)
+            buf_str(out, "null");
+        else
+            view_metric(out, s->unit, s->values[i] - 1);
+    }
+    buf_byte(out, ']');
+}
+
+void view_history_json(struct buf *out, const struct history_values *h)
+{
+    buf_byte(out, '{');
+    if (!ulid_is_zero(&h->node)) { /* else it is of several */
+        buf_printf(out, "\"node\": \"%s\", \"node_name\": ", ulid_text(&h->node).s);
+        text(out, h->node_name);
+        buf_str(out, ",\n ");
+    }
+    if (h->steps)
+        buf_printf(out, "\"from_ms\": %" PRId64 ", \"step_ms\": %u, \"steps\": %u,\n ", h->from_ms,
+                   h->step_ms, h->steps);
+    buf_str(out, "\"series\": [");
+    for (uint32_t i = 0; i < h->series_n; i++) {
+        buf_str(out, i ? ",\n  {\"series\": " : "\n  {\"series\": ");
+        text(out, h->series[i].series);
+        buf_printf(out, ", \"unit\": \"%s\"", figure_unit_name(h->series[i].unit));
+        if (h->steps)
+            values(out, &h->series[i]);
+        if (h->series[i].forecast) {
+            buf_str(out, ", \"forecast\": ");
+            forecast_json(out, h->series[i].unit, h->series[i].forecast);
+        }
+        if (h->series[i].course.len) {
+            buf_str(out, ", \"needs\": ");
+            if (h->series[i].needs)
+                view_metric(out, h->series[i].unit, h->series[i].needs - 1);
+            else
+                buf_str(out, "null");
+            buf_str(out, ", \"course\": ");
+            text(out, h->series[i].course);
+        }
+        buf_byte(out, '}');
+    }
+    buf_str(out, "]}\n");
+}
+
+/* ---- CSV ---- */
+
+/* RFC 4180: quotes are doubled. */
+static void cell(struct buf *out, struct bytes value)
+{
+    bool quoted = false;
+
+    for (size_t i = 0; i < value.len; i++)
+        quoted = quoted || strchr(",\"\r\n", value.data[i]) != NULL;
+    if (!quoted) {
+        buf_append(out, value.data, value.len);
+        return;
+    }
+    buf_byte(out, '"');
+    for (size_t i = 0; i < value.len; i++) {
+        if (value.data[i] == '"')
+            buf_byte(out, '"');
+        buf_byte(out, value.data[i]);
+    }
+    buf_byte(out, '"');
+}
+
+/* Steps begin with whole seconds. */
+static void time_of(struct buf *out, int64_t wall_ms)
+{
+    struct rfc3339 t = rfc3339_text(wall_ms);
+    char *dot = strrchr(t.s, '.');
+
+    if (dot)
+        *dot = '\0';
+    buf_printf(out, "%s%s", t.s, dot ? "Z" : "");
+}
+
+static void list_csv(struct buf *out, const struct history_values *h)
+{
+    buf_str(out, "series,unit\r\n");
+    for (uint32_t i = 0; i < h->series_n; i++) {
+        cell(out, h->series[i].series);
+        buf_printf(out, ",%s\r\n", figure_unit_name(h->series[i].unit));
+    }
+}
+
+void view_history_csv(struct buf *out, const struct history_values *h)
+{
+    if (!h->steps) {
+        list_csv(out, h);
+        return;
+    }
+    buf_str(out, "time");
+    for (uint32_t i = 0; i < h->series_n; i++) {
+        buf_byte(out, ',');
+        cell(out, h->series[i].series);
+    }
+    for (uint32_t step = 0; step < h->steps; step++) {
+        buf_str(out, "\r\n");
+        time_of(out, h->from_ms + (int64_t)step * h->step_ms);
+        for (uint32_t i = 0; i < h->series_n; i++) {
+            const struct history_values_series *s = &h->series[i];
+
+            buf_byte(out, ',');
+            if (step < s->values_n && s->values[step])
+                view_metric(out, s->unit, s->values[step] - 1);
+        }
+    }
+    buf_str(out, "\r\n");
+}

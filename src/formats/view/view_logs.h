@@ -1,0 +1,23 @@
+#ifndef KITH_VIEW_VIEW_LOGS_H
+#define KITH_VIEW_VIEW_LOGS_H
+/* Renders the records of an instance's output (proto/logs.toml). */
+#include "core/wire/gen/logs.h"
+#include "lib/base/buf.h"
+
+#include <jansson.h>
+
+/* The text without its newline. */
+struct bytes view_log_line(const struct log_record *r);
+
+/* Appends a program's output to the buffer for `fd`, which is stdout or stderr. It is escaped for a terminal (safe.h),
+ * and unchanged for a file or pipe. */
+void view_log_put(struct buf *out, int fd, struct bytes data);
+
+/* A sentence that says how much is missing, and why. */
+void view_log_gap(struct buf *out, const struct log_record *gap);
+
+/* An object with time, stream, text and offset; `partial` if the line has no end here; `gap` and `bytes` for a gap.
+ * Bytes that are not UTF-8, and NUL, become U+FFFD. The caller owns it. */
+json_t *view_log_json(const struct log_record *r);
+
+#endif

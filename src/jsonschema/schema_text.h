@@ -1,8 +1,0 @@
-#ifndef KITH_CALLS_SCHEMA_TEXT_H
-#define KITH_CALLS_SCHEMA_TEXT_H
-/* Checks whether a text is a JSON Schema, for code that reads schemas but validates no values. */
-#include "base/buf.h"
-
-bool schema_text_ok(struct bytes text, struct buf *why); /* false: *why names the place */
-
-#endif

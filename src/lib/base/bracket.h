@@ -1,0 +1,9 @@
+#ifndef KITH_BASE_BRACKET_H
+#define KITH_BASE_BRACKET_H
+/* Field names that are not plain words, which expressions write in brackets: order["a-b"]. */
+#include "lib/base/bytes.h"
+
+/* Behind ["..."], or `from` when none begins there. */
+size_t bracket_end(struct bytes text, size_t from);
+
+#endif

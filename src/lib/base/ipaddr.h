@@ -1,0 +1,31 @@
+#ifndef KITH_BASE_IPADDR_H
+#define KITH_BASE_IPADDR_H
+/*
+ * Classifies IP addresses by parsing them. A prefix of the text proves nothing: 127.example.com is a name, and
+ * ::ffff:127.0.0.1 is a loopback address.
+ *
+ * The accepted forms are those of inet_pton(3): four decimal numbers, or IPv6 without brackets and zone.
+ */
+#include "lib/base/bytes.h"
+
+enum ipaddr_scope {
+    IPADDR_INVALID,     /* not an address; it may be a name */
+    IPADDR_UNSPECIFIED, /* 0.0.0.0 or :: */
+    IPADDR_LOOPBACK,
+    IPADDR_LINK_LOCAL,
+    IPADDR_PRIVATE, /* RFC 1918, 4193 and 6598 */
+    IPADDR_PUBLIC,
+};
+
+enum ipaddr_scope ipaddr_scope(struct bytes text);
+
+/* Whether it is a loopback address or the name localhost. */
+bool ipaddr_is_localhost(struct bytes host);
+
+/* Whether it is not a valid address, but getaddrinfo(3) or libcurl may read it as one: 127.1, 0x7f000001. */
+bool ipaddr_is_ambiguous(struct bytes host);
+
+/* Whether it is ADDRESS or ADDRESS/BITS. */
+bool ipaddr_is_range(struct bytes text);
+
+#endif

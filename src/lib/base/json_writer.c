@@ -1,0 +1,159 @@
+#include "lib/base/json_writer.h"
+
+#include "lib/base/base64.h"
+
+#include <string.h>
+
+#define NUMBER_MAX 20 /* of 64 bits, with a sign */
+
+/* After a value another one needs a comma. */
+static bool needs_comma(const struct buf *out)
+{
+    uint8_t last = out->len > 0 ? out->data[out->len - 1] : '[';
+
+    return last != '{' && last != '[' && last != ':';
+}
+
+static void separate(struct buf *out)
+{
+    if (needs_comma(out))
+        buf_byte(out, ',');
+}
+
+void json_open(struct buf *out, char bracket)
+{
+    separate(out);
+    buf_byte(out, (uint8_t)bracket);
+}
+
+void json_close(struct buf *out, char bracket)
+{
+    buf_byte(out, (uint8_t)bracket);
+}
+
+static void escape(struct buf *out, uint8_t c, enum json_style style)
+{
+    static const char letters[0x80] = {['\b'] = 'b', ['\t'] = 't', ['\n'] = 'n', ['\f'] = 'f',
+                                       ['\r'] = 'r', ['"'] = '"',  ['\\'] = '\\'};
+    static const char *const abbreviated[] = {
+        [JSON_STYLE_SHORT] = "\"\\btnfr",
+        [JSON_STYLE_MINIMAL] = "\"\\",
+        [JSON_STYLE_AUDIT] = "\"\\n",
+        [JSON_STYLE_NUMERIC] = "",
+    };
+
+    if (letters[c] && strchr(abbreviated[style], letters[c]))
+        buf_append(out, (const char[]){'\\', letters[c]}, 2);
+    else
+        buf_printf(out, "\\u%04x", c);
+}
+
+void json_escape(struct buf *out, struct bytes text, enum json_style style)
+{
+    size_t from = 0;
+
+    for (size_t i = 0; i < text.len; i++) {
+        uint8_t c = text.data[i];
+
+        if (c >= 0x20 && c != '"' && c != '\\' && (c != 0x7f || style == JSON_STYLE_MINIMAL))
+            continue;
+        buf_append(out, text.data + from, i - from);
+        escape(out, c, style);
+        from = i + 1;
+    }
+    if (text.len > from)
+        buf_append(out, text.data + from, text.len - from);
+}
+
+void json_quote(struct buf *out, struct bytes text, enum json_style style)
+{
+    buf_reserve(out, text.len + 2); /* enough for most: a response has thousands of these */
+    buf_byte(out, '"');
+    json_escape(out, text, style);
+    buf_byte(out, '"');
+}
+
+void json_text(struct buf *out, struct bytes text)
+{
+    separate(out);
+    json_quote(out, text, JSON_STYLE_SHORT);
+}
+
+void json_name(struct buf *out, const char *name)
+{
+    separate(out);
+    buf_byte(out, '"');
+    buf_str(out, name);
+    buf_append(out, "\":", 2);
+}
+
+/* Without printf(), which takes longer than all the rest of an answer. */
+static void add_number(struct buf *out, bool negative, uint64_t value)
+{
+    char text[NUMBER_MAX];
+    size_t at = sizeof(text);
+
+    do
+        text[--at] = (char)('0' + value % 10);
+    while ((value /= 10) > 0);
+    if (negative)
+        text[--at] = '-';
+    separate(out);
+    buf_append(out, text + at, sizeof(text) - at);
+}
+
+void json_number(struct buf *out, int64_t value)
+{
+    add_number(out, value < 0, value < 0 ? UINT64_C(0) - (uint64_t)value : (uint64_t)value);
+}
+
+void json_text_of(struct buf *out, const char *name, struct bytes text)
+{
+    json_name(out, name);
+    json_text(out, text);
+}
+
+void json_string_of(struct buf *out, const char *name, const char *text)
+{
+    json_text_of(out, name, bytes_str(text));
+}
+
+void json_unsigned_of(struct buf *out, const char *name, uint64_t value)
+{
+    json_name(out, name);
+    add_number(out, /* negative= */ false, value);
+}
+
+void json_bool_of(struct buf *out, const char *name, bool value)
+{
+    json_name(out, name);
+    separate(out);
+    buf_str(out, value ? "true" : "false");
+}
+
+void json_ulid_of(struct buf *out, const char *name, const struct ulid *id)
+{
+    json_name(out, name);
+    json_text(out, bytes_str(ulid_text(id).s));
+}
+
+void json_texts_of(struct buf *out, const char *name, const struct bytes *texts, uint32_t n)
+{
+    json_name(out, name);
+    json_open(out, '[');
+    for (uint32_t i = 0; i < n; i++)
+        json_text(out, texts[i]);
+    json_close(out, ']');
+}
+
+void json_base64_of(struct buf *out, const char *name, struct bytes in)
+{
+    json_name(out, name);
+    if (!in.len) {
+        buf_str(out, "null");
+        return;
+    }
+    buf_byte(out, '"');
+    base64_print(out, in, BASE64_STANDARD);
+    buf_byte(out, '"');
+}

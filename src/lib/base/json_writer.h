@@ -1,0 +1,44 @@
+#ifndef KITH_BASE_JSON_WRITER_H
+#define KITH_BASE_JSON_WRITER_H
+/*
+ * Writes JSON sequentially into a buffer: a response with ten endpoints takes 2 us this way, and 13 us by building
+ * jansson values first. Commas are inserted automatically. The caller is responsible for opening, closing and names,
+ * and tests parse what handlers write. The buffer must be empty at first.
+ *
+ * Text is UTF-8 already (core/wire/text.h). Numbers beyond 2^53 are written in full.
+ */
+#include "lib/base/buf.h"
+#include "lib/base/ulid.h"
+
+/* Which escapes a string gets. Output that is hashed, stored or compared must keep its style. */
+enum json_style {
+    JSON_STYLE_SHORT, /* \" \\ \b \t \n \f \r; other controls and DEL as \u00XX. The writer below uses it */
+    JSON_STYLE_MINIMAL, /* \" \\; controls as \u00XX; DEL as it is */
+    JSON_STYLE_AUDIT,   /* \" \\ \n; other controls and DEL as \u00XX */
+    JSON_STYLE_NUMERIC, /* the quote, the backslash, controls and DEL as \u00XX */
+};
+
+/* Append a string without and with its quotes, but never a comma. Bytes from 0x80 on are copied. */
+void json_escape(struct buf *out, struct bytes text, enum json_style style);
+void json_quote(struct buf *out, struct bytes text, enum json_style style);
+
+void json_open(struct buf *out, char bracket);  /* '{' or '[' */
+void json_close(struct buf *out, char bracket); /* '}' or ']' */
+void json_name(struct buf *out,
+               const char *name); /* of the member whose value comes next; needs no escapes */
+
+void json_text(struct buf *out, struct bytes text);
+void json_number(struct buf *out, int64_t value);
+
+/* A name with its value. */
+void json_text_of(struct buf *out, const char *name, struct bytes text);
+void json_string_of(struct buf *out, const char *name, const char *text);
+void json_unsigned_of(struct buf *out, const char *name, uint64_t value);
+void json_bool_of(struct buf *out, const char *name, bool value);
+void json_ulid_of(struct buf *out, const char *name, const struct ulid *id);
+/* Bytes; null when there are none, as Consul's clients know it. */
+void json_base64_of(struct buf *out, const char *name, struct bytes in);
+/* ["a", "b"] */
+void json_texts_of(struct buf *out, const char *name, const struct bytes *texts, uint32_t n);
+
+#endif

@@ -1,0 +1,51 @@
+#include "lib/base/name_index.h"
+
+#include "lib/base/tree.h"
+
+struct name_node {
+    /* Orders the tree, so that long names with a common prefix are rarely compared. */
+    uint64_t hash;
+    struct bytes name;
+    const void *value;
+    TREE_ENTRY(name_node) by_name;
+};
+
+static int compare(const struct name_node *a, const struct name_node *b)
+{
+    if (a->hash != b->hash)
+        return a->hash < b->hash ? -1 : 1;
+    return bytes_compare(a->name, b->name);
+}
+
+TREE_DEFINE(name_tree, name_node, by_name, compare)
+
+static struct name_node node_of(struct bytes name)
+{
+    uint64_t hash = UINT64_C(14695981039346656037); /* FNV-1a */
+
+    for (size_t i = 0; i < name.len; i++)
+        hash = (hash ^ name.data[i]) * UINT64_C(1099511628211);
+    return (struct name_node){.hash = hash, .name = name};
+}
+
+const void *name_index_add(struct name_index *index, struct bytes name, const void *value,
+                           struct arena *mem)
+{
+    struct name_node *node = arena_alloc(mem, sizeof(*node));
+
+    if (!index->tree)
+        index->tree = arena_alloc(mem, sizeof(*index->tree));
+    *node = node_of(name);
+    node->value = value;
+    const struct name_node *former = TREE_INSERT(name_tree, index->tree, node);
+
+    return former ? former->value : NULL;
+}
+
+const void *name_index_find(const struct name_index *index, struct bytes name)
+{
+    struct name_node key = node_of(name);
+    const struct name_node *node = index->tree ? TREE_FIND(name_tree, index->tree, &key) : NULL;
+
+    return node ? node->value : NULL;
+}

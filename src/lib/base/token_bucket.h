@@ -1,0 +1,30 @@
+#ifndef KITH_BASE_TOKEN_BUCKET_H
+#define KITH_BASE_TOKEN_BUCKET_H
+/*
+ * A token bucket: a rate in units per second (bytes, messages, requests), and a burst that is available after idle
+ * time. A part can be reserved for higher priorities. It uses only integers: the level is kept in millionths of a unit,
+ * so no rate is rounded.
+ */
+#include "lib/base/time.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct token_rate {
+    uint32_t per_second, burst; /* units; at most 2^31 each */
+};
+
+struct token_bucket { /* a zeroed one is full the first time it is asked */
+    bool used;
+    int64_t left_millionths;
+    kith_time at_us;
+};
+
+/* Takes `cost` units, unless less than `reserve_permille` of the burst were left then. */
+bool token_bucket_take(struct token_bucket *b, struct token_rate rate, kith_time now_us,
+                       uint32_t cost, uint32_t reserve_permille);
+/* Whether it would. */
+bool token_bucket_has(struct token_bucket *b, struct token_rate rate, kith_time now_us,
+                      uint32_t cost, uint32_t reserve_permille);
+
+#endif

@@ -1,0 +1,39 @@
+#ifndef KITH_BASE_VOLUME_NAMES_H
+#define KITH_BASE_VOLUME_NAMES_H
+/* Names of volumes and digests of blobs. Both become parts of paths. */
+#include "lib/base/ulid.h"
+
+/* Named volumes are stored as if they were the slots of this service: workload/runtime/storage_layout.h. */
+#define VOLUMES_SERVICE "_volumes"
+#define BLOBS_SERVICE   "_blobs" /* likewise, with the digest as the slot */
+#define BACKUPS_SERVICE                                                                            \
+    "_backups" /* the working files of kith-backup: workload/storage/backup_job.h */
+
+#define VOLUME_NAME_LONGEST 200
+#define VOLUME_NAME_RULE                                                                           \
+    "a volume's name has 1 to 200 letters, digits, _, . and -, and begins with a letter or digit"
+
+#define BLOB_DIGEST_LEN 64
+
+bool volume_name_ok(struct bytes name);
+
+/* A data directory that is a volume (core/control/storage/directory_volumes.h) is named after its path below DATA/data:
+ * SERVICE/0, or SERVICE/0.old-ID once an empty one has replaced it. */
+#define VOLUME_DIRECTORY_SLOT "0"
+
+/* A valid name of either kind. */
+bool volume_reference_ok(struct bytes name);
+bool volume_is_directory(struct bytes name);
+/* The parts before and after the slash. */
+struct bytes volume_directory_service(struct bytes name);
+struct bytes volume_directory_slot(struct bytes name);
+/* Whether it is SERVICE/0. */
+bool volume_directory_is_current(struct bytes name);
+
+/* SHA-256 in lower case hexadecimal digits. */
+bool blob_digest_ok(struct bytes digest);
+
+/* What stands for a valid digest where data directories have a lineage. */
+struct ulid blob_lineage(struct bytes digest);
+
+#endif

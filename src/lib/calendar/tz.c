@@ -1,0 +1,197 @@
+#include "lib/calendar/tz.h"
+
+#include "lib/base/ascii.h"
+#include "lib/base/mem.h"
+#include "lib/calendar/civil.h"
+#include "lib/calendar/tz_rule.h"
+
+#include <string.h>
+
+#define HEADER_LEN 44u
+#define TYPE_LEN   6u /* of a kind of local time: its offset, whether it is summer time, its name */
+
+struct change {
+    int64_t at_s;
+    int32_t offset_s; /* from then on */
+};
+
+struct tz {
+    int32_t first_s; /* before all changes */
+    bool has_rule;   /* behind them; else the last one stays */
+    struct tz_rule rule;
+    uint32_t changes_n;
+    struct change changes[];
+};
+
+bool tz_is_name(struct bytes name)
+{
+    for (size_t i = 0; i < name.len; i++) {
+        uint8_t c = name.data[i];
+        bool letter = ascii_is_alnum(c) || c == '_' || c == '-' || c == '+';
+
+        if (!letter && !(c == '/' && i > 0 && i + 1 < name.len && name.data[i - 1] != '/'))
+            return false;
+    }
+    return name.len > 0;
+}
+
+/* ---- the file ---- */
+
+struct header {
+    uint8_t version;
+    uint32_t utc, standard, leaps, changes, types, letters;
+};
+
+static uint64_t big_endian(const uint8_t *at, size_t len)
+{
+    uint64_t n = 0;
+
+    for (size_t i = 0; i < len; i++)
+        n = n << 8 | at[i];
+    return n;
+}
+
+/* False: it is none, or speaks of more than there can be. */
+static bool read_header(struct header *ret, struct bytes file)
+{
+    uint32_t *const counts[] = {&ret->utc,     &ret->standard, &ret->leaps,
+                                &ret->changes, &ret->types,    &ret->letters};
+
+    if (file.len < HEADER_LEN || memcmp(file.data, "TZif", 4) != 0)
+        return false;
+    ret->version = file.data[4];
+    for (size_t i = 0; i < sizeof(counts) / sizeof(*counts); i++) {
+        *counts[i] = (uint32_t)big_endian(file.data + 20 + 4 * i, 4);
+        if (*counts[i] > TZ_FILE_MAX)
+            return false;
+    }
+    return true;
+}
+
+/* Bytes behind the header, where times have so many. */
+static size_t block_len(const struct header *h, size_t time_len)
+{
+    return h->changes * (time_len + 1) + h->types * TYPE_LEN + h->letters +
+           h->leaps * (time_len + 4) + h->standard + h->utc;
+}
+
+static struct bytes without(struct bytes b, size_t len)
+{
+    if (len > b.len)
+        len = b.len;
+    return bytes_of(b.data + len, b.len - len);
+}
+
+static int32_t offset_of(const uint8_t *types, uint32_t type)
+{
+    return (int32_t)(uint32_t)big_endian(types + type * TYPE_LEN, 4);
+}
+
+static bool read_changes(struct tz *z, const struct header *h, const uint8_t *at)
+{
+    const uint8_t *kinds = at + 8 * h->changes, *types = kinds + h->changes;
+
+    z->first_s = offset_of(types, 0);
+    for (uint32_t i = 0; i < h->changes; i++) {
+        struct change *c = &z->changes[i];
+
+        if (kinds[i] >= h->types)
+            return false;
+        *c = (struct change){(int64_t)big_endian(at + 8 * i, 8), offset_of(types, kinds[i])};
+        if (i > 0 && c->at_s <= c[-1].at_s)
+            return false;
+    }
+    z->changes_n = h->changes;
+    return true;
+}
+
+/* Between two line feeds; empty: nothing is known. */
+static bool read_rule(struct tz *z, struct bytes footer)
+{
+    const uint8_t *end = footer.len > 1 && footer.data[0] == '\n'
+                             ? memchr(footer.data + 1, '\n', footer.len - 1)
+                             : NULL;
+
+    if (!end)
+        return false;
+    struct bytes text = bytes_of(footer.data + 1, (size_t)(end - footer.data) - 1);
+
+    z->has_rule = text.len > 0;
+    return !z->has_rule || tz_rule_parse(&z->rule, text);
+}
+
+struct tz *tz_new(struct bytes file)
+{
+    struct header h;
+
+    if (file.len > TZ_FILE_MAX || !read_header(&h, file) || h.version < '2')
+        return NULL;
+    file = without(file, HEADER_LEN + block_len(&h, 4)); /* of version 1, up to 2038 */
+    if (!read_header(&h, file) || !h.types)
+        return NULL;
+    struct bytes block = without(file, HEADER_LEN), footer = without(block, block_len(&h, 8));
+
+    if (!footer.len)
+        return NULL;
+    struct tz *z = mem_alloc(sizeof(*z) + h.changes * sizeof(z->changes[0]));
+
+    if (!read_changes(z, &h, block.data) || !read_rule(z, footer)) {
+        mem_free(z);
+        return NULL;
+    }
+    return z;
+}
+
+void tz_free(struct tz *z)
+{
+    mem_free(z);
+}
+
+/* ---- times ---- */
+
+/* How many changes were until then. */
+static uint32_t changes_until(const struct tz *z, int64_t at_s)
+{
+    uint32_t low = 0, high = z->changes_n;
+
+    while (low < high) {
+        uint32_t middle = (low + high) / 2;
+
+        if (z->changes[middle].at_s <= at_s)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+struct tz_span tz_span(const struct tz *z, int64_t at_s)
+{
+    struct tz_span span = {.from_s = INT64_MIN, .until_s = INT64_MAX};
+
+    if (!z)
+        return span;
+    uint32_t n = changes_until(z, at_s);
+
+    if (n == z->changes_n && z->has_rule)
+        span = tz_rule_span(&z->rule, at_s);
+    else
+        span.offset_s = n ? z->changes[n - 1].offset_s : z->first_s;
+    if (n && span.from_s < z->changes[n - 1].at_s)
+        span.from_s = z->changes[n - 1].at_s;
+    if (n < z->changes_n)
+        span.until_s = z->changes[n].at_s;
+    return span;
+}
+
+int64_t tz_instant(const struct tz *z, int64_t local_s)
+{
+    /* No clock is farther from UTC than a day, and none was ever put on by more. */
+    struct tz_span span = tz_span(z, local_s - 2 * CIVIL_DAY);
+
+    while (span.until_s != INT64_MAX && local_s - span.offset_s >= span.until_s)
+        span = tz_span(z, span.until_s);
+    int64_t at_s = local_s - span.offset_s;
+
+    return at_s < span.from_s ? span.from_s : at_s;
+}

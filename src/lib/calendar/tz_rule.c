@@ -1,0 +1,165 @@
+#include "lib/calendar/tz_rule.h"
+
+#include "lib/base/ascii.h"
+#include "lib/calendar/civil.h"
+
+#define HOURS_MAX 167
+
+/* ---- text ---- */
+
+struct reader {
+    struct bytes rest;
+    bool bad;
+};
+
+static bool next_is(const struct reader *r, char c)
+{
+    return r->rest.len && r->rest.data[0] == (uint8_t)c;
+}
+
+static bool take(struct reader *r, char c)
+{
+    if (!next_is(r, c))
+        return false;
+    r->rest = bytes_of(r->rest.data + 1, r->rest.len - 1);
+    return true;
+}
+
+static bool is_digit(const struct reader *r)
+{
+    return r->rest.len && ascii_is_digit(r->rest.data[0]);
+}
+
+static uint32_t read_number(struct reader *r, uint32_t max)
+{
+    uint32_t n = 0;
+
+    r->bad = r->bad || !is_digit(r);
+    while (is_digit(r) && n <= max) {
+        n = 10 * n + r->rest.data[0] - '0';
+        r->rest = bytes_of(r->rest.data + 1, r->rest.len - 1);
+    }
+    r->bad = r->bad || n > max;
+    return n;
+}
+
+/* "CET", or in angle brackets with digits and signs; nobody needs it. */
+static void skip_name(struct reader *r)
+{
+    bool quoted = take(r, '<');
+    size_t n = 0;
+
+    while (n < r->rest.len &&
+           (quoted ? r->rest.data[n] != '>'
+                   : (r->rest.data[n] | 0x20) >= 'a' && (r->rest.data[n] | 0x20) <= 'z'))
+        n++;
+    r->bad = r->bad || n == 0;
+    r->rest = bytes_of(r->rest.data + n, r->rest.len - n);
+    r->bad = r->bad || (quoted && !take(r, '>'));
+}
+
+/* [+-]h[h[h]][:mm[:ss]] */
+static int32_t read_time(struct reader *r)
+{
+    bool minus = take(r, '-');
+
+    if (!minus)
+        (void)take(r, '+');
+    int32_t s = 3600 * (int32_t)read_number(r, HOURS_MAX);
+
+    if (take(r, ':'))
+        s += 60 * (int32_t)read_number(r, 59);
+    if (take(r, ':'))
+        s += (int32_t)read_number(r, 59);
+    return minus ? -s : s;
+}
+
+static struct tz_change read_change(struct reader *r)
+{
+    struct tz_change c = {.kind = 'D', .time_s = 2 * 3600};
+
+    r->bad = r->bad || !take(r, ',');
+    if (take(r, 'M')) {
+        c.kind = 'M';
+        c.month = read_number(r, 12);
+        r->bad = r->bad || !take(r, '.');
+        c.week = read_number(r, 5);
+        r->bad = r->bad || !take(r, '.') || !c.month || !c.week;
+        c.day = read_number(r, 6);
+    } else if (take(r, 'J')) {
+        c.kind = 'J';
+        c.day = read_number(r, 365);
+        r->bad = r->bad || !c.day;
+    } else {
+        c.day = read_number(r, 365);
+    }
+    if (take(r, '/'))
+        c.time_s = read_time(r);
+    return c;
+}
+
+bool tz_rule_parse(struct tz_rule *ret, struct bytes text)
+{
+    struct reader r = {.rest = text};
+
+    *ret = (struct tz_rule){0};
+    skip_name(&r);
+    ret->offset_s = ret->summer_s = -read_time(&r);
+    if (r.bad || !r.rest.len)
+        return !r.bad;
+    skip_name(&r);
+    ret->summer_s = next_is(&r, ',') ? ret->offset_s + 3600 : -read_time(&r);
+    ret->begin = read_change(&r);
+    ret->end = read_change(&r);
+    return !r.bad && !r.rest.len;
+}
+
+/* ---- times ---- */
+
+static bool is_leap(int64_t year)
+{
+    return civil_days((struct civil){year, 3, 1}) - civil_days((struct civil){year, 2, 28}) == 2;
+}
+
+/* The day of a year, as the rule has it. */
+static int64_t day_of(const struct tz_change *c, int64_t year)
+{
+    int64_t first = civil_days((struct civil){year, c->kind == 'M' ? c->month : 1, 1});
+
+    if (c->kind == 'D')
+        return first + c->day;
+    if (c->kind == 'J')
+        return first + c->day - 1 + (c->day >= 60 && is_leap(year));
+    int64_t day = first + (c->day + 7 - civil_weekday(first)) % 7 + 7 * (c->week - 1);
+
+    while (civil_of(day).month != c->month) /* the fifth is the last */
+        day -= 7;
+    return day;
+}
+
+/* At `at_s` clocks change to this offset. */
+static void consider(struct tz_span *span, int64_t now_s, int64_t at_s, int32_t offset_s)
+{
+    if (at_s > now_s && at_s < span->until_s)
+        span->until_s = at_s;
+    if (at_s <= now_s && at_s >= span->from_s) {
+        span->from_s = at_s;
+        span->offset_s = offset_s;
+    }
+}
+
+struct tz_span tz_rule_span(const struct tz_rule *r, int64_t at_s)
+{
+    struct tz_span span = {.from_s = INT64_MIN, .until_s = INT64_MAX, .offset_s = r->offset_s};
+    int64_t year = civil_of(civil_floor(at_s, CIVIL_DAY)).year;
+
+    if (r->offset_s == r->summer_s)
+        return span;
+    for (int64_t y = year - 1; y <= year + 1; y++) {
+        consider(&span, at_s, day_of(&r->begin, y) * CIVIL_DAY + r->begin.time_s - r->offset_s,
+                 r->summer_s);
+        consider(&span, at_s, day_of(&r->end, y) * CIVIL_DAY + r->end.time_s - r->summer_s,
+                 r->offset_s);
+    }
+    return span;
+}

@@ -1,0 +1,24 @@
+#ifndef KITH_CALENDAR_TZ_RULE_H
+#define KITH_CALENDAR_TZ_RULE_H
+/*
+ * The rule that applies after the last transition that a zone's file lists, such as CET-1CEST,M3.5.0,M10.5.0/3:
+ * POSIX.1-2017, 8.3, variable TZ, with hours from -167 to 167 (RFC 9636, 3.3.2).
+ */
+#include "lib/calendar/tz.h"
+
+struct tz_change {
+    char kind; /* 'M': weekday of a week; 'J': day, 29 February never counted; 'D': day from 0 */
+    uint32_t month, week, day; /* a weekday for 'M' */
+    int32_t time_s;
+};
+
+struct tz_rule {
+    int32_t offset_s, summer_s; /* equal: there is no summer time */
+    struct tz_change begin, end;
+};
+
+/* False: it is not one. */
+bool tz_rule_parse(struct tz_rule *ret, struct bytes text);
+struct tz_span tz_rule_span(const struct tz_rule *r, int64_t at_s);
+
+#endif

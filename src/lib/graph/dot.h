@@ -1,0 +1,19 @@
+#ifndef KITH_GRAPH_DOT_H
+#define KITH_GRAPH_DOT_H
+/*
+ * Writes a graph as DOT, the language of Graphviz. An arrow points to the dependency, and edges that are held out are
+ * red and dashed. Nodes and edges are ordered by id.
+ */
+#include "lib/base/buf.h"
+#include "lib/graph/graph.h"
+
+struct graph_label {
+    struct ulid id;
+    struct bytes text; /* UTF-8; quotes, backslashes and control characters are taken care of */
+};
+
+/* Nodes without a label are shown by their id; labels of unknown nodes are ignored. */
+void graph_dot(const struct graph *g, const struct graph_label *labels, size_t count,
+               struct buf *out);
+
+#endif

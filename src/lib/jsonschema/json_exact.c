@@ -1,0 +1,410 @@
+#include "lib/jsonschema/json_exact.h"
+
+#include "lib/base/mem.h"
+
+#include <errno.h>
+#include <float.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define SPACE      " \t\r\n"
+#define VERBATIM   0xffu
+#define ESCAPE_LEN 6u /* \uXXXX */
+
+/* ---- verbatim nodes ---- */
+
+static json_t *verbatim(struct bytes token)
+{
+    struct buf text = {0};
+
+    buf_byte(&text, VERBATIM);
+    buf_append(&text, token.data, token.len);
+    json_t *ret = json_stringn_nocheck((const char *)text.data, text.len);
+
+    buf_deinit(&text);
+    return ret;
+}
+
+static struct bytes token_of(const char *text)
+{
+    return text && (uint8_t)text[0] == VERBATIM ? bytes_str(text + 1) : (struct bytes){0};
+}
+
+struct bytes json_exact_token(const json_t *value)
+{
+    return token_of(json_string_value(value));
+}
+
+/* The code unit of the \uXXXX at this place; -1: there is none. */
+static long code_unit_at(struct bytes token, size_t at)
+{
+    char digits[5] = "";
+
+    if (token.len - at < ESCAPE_LEN || token.data[at] != '\\' || token.data[at + 1] != 'u')
+        return -1;
+    memcpy(digits, token.data + at + 2, 4);
+    return strspn(digits, "0123456789abcdefABCDEF") == 4 ? strtol(digits, NULL, 16) : -1;
+}
+
+static bool is_low_surrogate(long unit)
+{
+    return unit >= 0xdc00 && unit < 0xe000;
+}
+
+/* Decodes a quoted string, with U+FFFD for each escape that jansson cannot hold. NULL: it is invalid. */
+static json_t *decode_string(struct bytes token, bool keep_nul, bool *ret_replaced)
+{
+    struct buf text = {0};
+
+    *ret_replaced = false;
+    for (size_t at = 0, len; at < token.len; at += len) {
+        long unit = code_unit_at(token, at);
+        bool high = unit >= 0xd800 && unit < 0xdc00;
+        bool pair = high && is_low_surrogate(code_unit_at(token, at + ESCAPE_LEN));
+        bool replaced = (high && !pair) || is_low_surrogate(unit) || (unit == 0 && !keep_nul);
+
+        len = pair ? 2 * ESCAPE_LEN : unit >= 0 ? ESCAPE_LEN : token.data[at] == '\\' ? 2 : 1;
+        if (replaced)
+            buf_str(&text, "\\ufffd");
+        else
+            buf_append(&text, token.data + at, len);
+        *ret_replaced = *ret_replaced || replaced;
+    }
+    json_t *ret =
+        json_loadb((const char *)text.data, text.len, JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
+
+    buf_deinit(&text);
+    return ret;
+}
+
+/* ---- reading ---- */
+
+struct reader {
+    struct bytes text;
+    size_t at;
+    bool rejects_duplicates;
+    const char *why;
+};
+
+static json_t *refuse(struct reader *r, const char *why)
+{
+    r->why = r->at < r->text.len ? why : "the text ends too early";
+    return NULL;
+}
+
+static bool take_byte(struct reader *r, const char *one_of)
+{
+    bool found = r->at < r->text.len && r->text.data[r->at] && strchr(one_of, r->text.data[r->at]);
+
+    r->at += found;
+    return found;
+}
+
+static size_t take_all(struct reader *r, const char *of)
+{
+    size_t from = r->at;
+
+    while (take_byte(r, of))
+        ;
+    return r->at - from;
+}
+
+/* Behind any white space. */
+static bool take_mark(struct reader *r, const char *mark)
+{
+    (void)take_all(r, SPACE);
+    return take_byte(r, mark);
+}
+
+static struct bytes taken_since(const struct reader *r, size_t from)
+{
+    return bytes_of(r->text.data + from, r->at - from);
+}
+
+static json_t *read_number(struct reader *r)
+{
+    static const char digits[] = "0123456789";
+    size_t from = r->at;
+    char text[24];
+
+    (void)take_byte(r, "-");
+    if (!take_byte(r, "0") && !take_all(r, digits))
+        return refuse(r, "a value is expected");
+    size_t whole_end = r->at;
+
+    if (take_byte(r, ".") && !take_all(r, digits))
+        return refuse(r, "a digit is expected");
+    if (take_byte(r, "eE")) {
+        (void)take_byte(r, "+-");
+        if (!take_all(r, digits))
+            return refuse(r, "a digit is expected");
+    }
+    struct bytes token = taken_since(r, from);
+
+    if (r->at > whole_end || token.len >= sizeof(text) || bytes_equal_str(token, "-0"))
+        return verbatim(token);
+    snprintf(text, sizeof(text), BYTES_FMT, BYTES_ARG(token));
+    errno = 0;
+    long long value = strtoll(text, NULL, 10);
+
+    return errno ? verbatim(token) : json_integer(value);
+}
+
+/* Behind its opening quote. */
+static json_t *read_string(struct reader *r)
+{
+    size_t from = r->at - 1;
+    bool plain = true, replaced = false;
+
+    for (; r->at < r->text.len && r->text.data[r->at] != '"'; r->at++) {
+        plain = plain && r->text.data[r->at] != '\\' && r->text.data[r->at] >= ' ';
+        r->at += r->text.data[r->at] == '\\' && r->at + 1 < r->text.len;
+    }
+    if (!take_byte(r, "\""))
+        return refuse(r, "a quote is expected");
+    struct bytes token = taken_since(r, from);
+    json_t *ret = plain ? json_stringn((const char *)token.data + 1, token.len - 2)
+                        : decode_string(token, /* keep_nul= */ false, &replaced);
+
+    if (!ret) {
+        r->at = from;
+        return refuse(r, "a string has a control character, an invalid escape or invalid UTF-8");
+    }
+    if (!replaced)
+        return ret;
+    json_decref(ret);
+    return verbatim(token);
+}
+
+static bool take_word(struct reader *r, const char *word)
+{
+    bool found = bytes_starts(bytes_of(r->text.data + r->at, r->text.len - r->at), bytes_str(word));
+
+    r->at += found ? strlen(word) : 0;
+    return found;
+}
+
+static json_t *read_value(struct reader *r, unsigned depth);
+
+/* NOLINTNEXTLINE(misc-no-recursion): JSON_EXACT_DEPTH_MAX at most */
+static bool read_member(struct reader *r, json_t *object, unsigned depth)
+{
+    json_t *name = take_mark(r, "\"") ? read_string(r) : refuse(r, "a name in quotes is expected");
+    json_t *value = NULL;
+
+    if (name && r->rejects_duplicates && json_object_get(object, json_string_value(name)))
+        (void)refuse(r, "duplicate object key");
+    else if (name)
+        value = take_mark(r, ":") ? read_value(r, depth) : refuse(r, "':' is expected");
+    if (value)
+        json_object_set_new_nocheck(object, json_string_value(name), value);
+    json_decref(name);
+    return value != NULL;
+}
+
+/* Behind its opening bracket. Takes over `all`, an empty array or object. */
+/* NOLINTNEXTLINE(misc-no-recursion): JSON_EXACT_DEPTH_MAX at most */
+static json_t *read_items(struct reader *r, json_t *all, unsigned depth)
+{
+    bool array = json_is_array(all), more = !take_mark(r, array ? "]" : "}");
+
+    if (depth > JSON_EXACT_DEPTH_MAX)
+        r->why = "it is nested more than 2048 levels deep";
+    while (more && !r->why) {
+        if (array ? json_array_append_new(all, read_value(r, depth)) != 0
+                  : !read_member(r, all, depth))
+            break;
+        more = take_mark(r, ",");
+        if (!more && !take_mark(r, array ? "]" : "}"))
+            (void)refuse(r, array ? "',' or ']' is expected" : "',' or '}' is expected");
+    }
+    if (!r->why)
+        return all;
+    json_decref(all);
+    return NULL;
+}
+
+/* NOLINTNEXTLINE(misc-no-recursion): JSON_EXACT_DEPTH_MAX at most */
+static json_t *read_value(struct reader *r, unsigned depth)
+{
+    if (take_mark(r, "\""))
+        return read_string(r);
+    if (take_byte(r, "["))
+        return read_items(r, json_array(), depth + 1);
+    if (take_byte(r, "{"))
+        return read_items(r, json_object(), depth + 1);
+    if (take_word(r, "true"))
+        return json_true();
+    if (take_word(r, "false"))
+        return json_false();
+    return take_word(r, "null") ? json_null() : read_number(r);
+}
+
+json_t *json_exact_read(struct bytes text, size_t flags, json_error_t *error)
+{
+    struct reader r = {.text = text.len ? text : bytes_str(""),
+                       .rejects_duplicates = flags & JSON_REJECT_DUPLICATES};
+    json_t *ret = read_value(&r, 0);
+
+    if (ret)
+        (void)take_all(&r, SPACE);
+    if (ret && r.at < text.len) {
+        json_decref(ret);
+        ret = refuse(&r, "there is more text after the value");
+    }
+    if (!ret && error) {
+        *error = (json_error_t){.position = (int)r.at + 1};
+        snprintf(error->text, sizeof(error->text), "%s", r.why);
+    }
+    return ret;
+}
+
+/* ---- writing ---- */
+
+static int append(const char *data, size_t len, void *out)
+{
+    buf_append(out, data, len);
+    return 0;
+}
+
+static void write_scalar(struct buf *out, const json_t *value, size_t flags)
+{
+    struct bytes token = json_exact_token(value);
+
+    if (token.len)
+        buf_append(out, token.data, token.len);
+    else
+        json_dump_callback(value, append, out, flags | JSON_ENCODE_ANY);
+}
+
+/* What comes before item number `n`, or before the closing bracket with `n` 0. */
+static void write_separator(struct buf *out, size_t n, size_t flags, unsigned depth)
+{
+    size_t indent = flags & JSON_MAX_INDENT;
+
+    buf_str(out, n ? "," : "");
+    if (indent)
+        buf_printf(out, "\n%*s", (int)(indent * depth), "");
+    else if (n && !(flags & JSON_COMPACT))
+        buf_byte(out, ' ');
+}
+
+static int compare_names(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+/* On the heap. */
+static const char **names_of(const json_t *object, bool sorted)
+{
+    const char **names = mem_alloc((json_object_size(object) + 1) * sizeof(*names)), *name;
+    size_t n = 0;
+    json_t *value;
+
+    json_object_foreach((json_t *)(uintptr_t)object, name, value) names[n++] = name;
+    if (sorted)
+        qsort(names, n, sizeof(*names), compare_names);
+    return names;
+}
+
+/* NOLINTNEXTLINE(misc-no-recursion): as deep as the value, like jansson's own functions */
+static void write_value(struct buf *out, const json_t *value, size_t flags, unsigned depth)
+{
+    size_t n = json_array_size(value) + json_object_size(value);
+
+    if (!n) {
+        write_scalar(out, value, flags);
+        return;
+    }
+    const char **names = json_is_object(value) ? names_of(value, flags & JSON_SORT_KEYS) : NULL;
+
+    buf_byte(out, names ? '{' : '[');
+    for (size_t i = 0; i < n; i++) {
+        write_separator(out, i, flags, depth + 1);
+        if (names) {
+            json_t *name = json_string_nocheck(names[i]);
+
+            write_scalar(out, name, flags);
+            json_decref(name);
+            buf_str(out, flags & JSON_COMPACT ? ":" : ": ");
+        }
+        write_value(out, names ? json_object_get(value, names[i]) : json_array_get(value, i), flags,
+                    depth + 1);
+    }
+    write_separator(out, 0, flags, depth);
+    buf_byte(out, names ? '}' : ']');
+    mem_free(names);
+}
+
+/* jansson's writer fails on a verbatim value, but omits a verbatim name and reports success. */
+/* NOLINTNEXTLINE(misc-no-recursion): as deep as the value, like jansson's own functions */
+static bool has_verbatim_name(const json_t *value)
+{
+    const char *name;
+    json_t *member;
+
+    for (size_t i = 0; i < json_array_size(value); i++) {
+        if (has_verbatim_name(json_array_get(value, i)))
+            return true;
+    }
+    json_object_foreach((json_t *)(uintptr_t)value, name, member)
+    {
+        if (token_of(name).len || has_verbatim_name(member))
+            return true;
+    }
+    return false;
+}
+
+void json_exact_write(struct buf *out, const json_t *value, size_t flags)
+{
+    size_t from = out->len;
+
+    /* Most values have no verbatim node, and jansson writes those faster. */
+    if (!has_verbatim_name(value) &&
+        json_dump_callback(value, append, out, flags | JSON_ENCODE_ANY) == 0)
+        return;
+    out->len = from;
+    write_value(out, value, flags, 0);
+}
+
+/* ---- approximating ---- */
+
+/* `token` has a NUL behind it. */
+static json_t *approximate_token(struct bytes token, bool keep_nul)
+{
+    bool replaced;
+
+    if (token.data[0] == '"')
+        return decode_string(token, keep_nul, &replaced);
+    double real = strtod((const char *)token.data, NULL);
+
+    return json_real(real > DBL_MAX ? DBL_MAX : real < -DBL_MAX ? -DBL_MAX : real);
+}
+
+/* NOLINTNEXTLINE(misc-no-recursion): as deep as the value, like jansson's own functions */
+json_t *json_exact_approximate(const json_t *value)
+{
+    struct bytes token = json_exact_token(value);
+    const char *name;
+    json_t *member;
+
+    if (token.len)
+        return approximate_token(token, /* keep_nul= */ true);
+    if (!json_is_array(value) && !json_is_object(value))
+        return json_incref((json_t *)(uintptr_t)value);
+    json_t *ret = json_is_array(value) ? json_array() : json_object();
+
+    for (size_t i = 0; i < json_array_size(value); i++)
+        json_array_append_new(ret, json_exact_approximate(json_array_get(value, i)));
+    json_object_foreach((json_t *)(uintptr_t)value, name, member)
+    {
+        token = token_of(name);
+        json_t *decoded = token.len ? approximate_token(token, /* keep_nul= */ false) : NULL;
+
+        json_object_set_new(ret, decoded ? json_string_value(decoded) : name,
+                            json_exact_approximate(member));
+        json_decref(decoded);
+    }
+    return ret;
+}

@@ -1,0 +1,379 @@
+/* The proof goes rule by rule through the new schema and looks for what in the old one sees to it. */
+#include "lib/jsonschema/schema_change.h"
+
+#include "lib/jsonschema/schema_example.h"
+#include "lib/jsonschema/schema_had.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define STEPS    20000u
+#define OPEN_MAX 64 /* parts that are being compared, one within the other */
+#define EXAMPLES 400
+
+struct pair {
+    const json_t *old, *next;
+};
+
+struct proof {
+    const struct json_schema *old, *next;
+    struct pair open[OPEN_MAX]; /* what is assumed: a part that comes again within itself */
+    size_t open_n, steps;
+    const struct schema_node *at; /* the last one that was not proved */
+    const char *rule;
+};
+
+static bool proves(struct proof *p, const json_t *old, const json_t *next);
+
+/* ---- members ---- */
+
+static bool finds(const struct json_schema *s, const char *pattern, const char *name)
+{
+    return regex_find(schema_pattern(s, bytes_str(pattern)), bytes_str(name),
+                      SCHEMA_PATTERN_STEPS) == 1;
+}
+
+/* Whether some rule of the old one about members of this name sees to it. */
+static bool member_proves(struct proof *p, const struct schema_had *h, const char *name,
+                          const json_t *next)
+{
+    const char *pattern;
+    json_t *schema;
+
+    for (size_t i = 0; i < h->n; i++) {
+        const json_t *own = json_object_get(json_object_get(h->all[i], "properties"), name);
+        const json_t *others = json_object_get(h->all[i], "additionalProperties");
+        bool known = own != NULL;
+
+        if (own && proves(p, own, next))
+            return true;
+        json_object_foreach(json_object_get(h->all[i], "patternProperties"), pattern, schema)
+        {
+            if (!finds(p->old, pattern, name))
+                continue;
+            known = true;
+            if (proves(p, schema, next))
+                return true;
+        }
+        if (!known && others && proves(p, others, next))
+            return true;
+    }
+    return proves(p, json_true(), next);
+}
+
+static bool properties(struct proof *p, const struct schema_had *h, const struct schema_rule *r)
+{
+    const char *key;
+    json_t *schema;
+
+    json_object_foreach((json_t *)(uintptr_t)r->value, key, schema)
+    {
+        if (!member_proves(p, h, key, schema))
+            return false;
+    }
+    return true;
+}
+
+static bool is_known(const struct proof *p, const struct schema_node *next, const char *name)
+{
+    const char *pattern;
+    json_t *schema;
+
+    if (json_object_get(json_object_get(next->json, "properties"), name))
+        return true;
+    json_object_foreach(json_object_get(next->json, "patternProperties"), pattern, schema)
+    {
+        if (finds(p->next, pattern, name))
+            return true;
+    }
+    return false;
+}
+
+/* One of the old parts has to say it for all names that the new one does not know. */
+static bool additional(struct proof *p, const struct schema_had *h, const struct schema_node *node,
+                       const struct schema_rule *r)
+{
+    const json_t *patterns = json_object_get(node->json, "patternProperties");
+    const char *key;
+    json_t *schema;
+
+    for (size_t i = 0; i < h->n; i++) {
+        const json_t *others = json_object_get(h->all[i], "additionalProperties");
+        bool ret = proves(p, others ? others : json_true(), r->value);
+
+        json_object_foreach(json_object_get(h->all[i], "properties"), key, schema)
+        {
+            ret = ret && (is_known(p, node, key) || member_proves(p, h, key, r->value));
+        }
+        json_object_foreach(json_object_get(h->all[i], "patternProperties"), key, schema)
+        {
+            ret = ret && (json_object_get(patterns, key) || proves(p, schema, r->value));
+        }
+        if (ret)
+            return true;
+    }
+    return proves(p, json_true(), r->value);
+}
+
+/* Names that fit a pattern: those that the old one knows, and whatever else it lets in. */
+static bool by_patterns(struct proof *p, const struct schema_had *h, const struct schema_rule *r)
+{
+    const char *pattern, *key;
+    json_t *next, *old;
+
+    json_object_foreach((json_t *)(uintptr_t)r->value, pattern, next)
+    {
+        bool ret = proves(p, json_true(), next);
+
+        for (size_t i = 0; !ret && i < h->n; i++) {
+            const json_t *same =
+                json_object_get(json_object_get(h->all[i], "patternProperties"), pattern);
+            const json_t *others = json_object_get(h->all[i], "additionalProperties");
+
+            ret = same && proves(p, same, next);
+            if (ret || !others || json_object_get(h->all[i], "patternProperties"))
+                continue;
+            ret = proves(p, others, next);
+            json_object_foreach(json_object_get(h->all[i], "properties"), key, old)
+            {
+                ret = ret && (!finds(p->next, pattern, key) || proves(p, old, next));
+            }
+        }
+        if (!ret)
+            return false;
+    }
+    return true;
+}
+
+static bool names(struct proof *p, const struct schema_had *h, const struct schema_rule *r)
+{
+    for (size_t i = 0; i < h->n; i++) {
+        const json_t *old = json_object_get(h->all[i], "propertyNames");
+
+        if (old && proves(p, old, r->value))
+            return true;
+    }
+    return false;
+}
+
+/* ---- lists ---- */
+
+static const json_t *first_items(const struct proof *p, const json_t *schema)
+{
+    const json_t *items = json_object_get(schema, "items");
+
+    if (p->old->draft == JSON_SCHEMA_DRAFT_7)
+        return json_is_array(items) ? items : NULL;
+    return json_object_get(schema, "prefixItems");
+}
+
+/* What is said of the item in a place; the last place stands for all behind it. */
+static const json_t *item(const struct proof *p, const json_t *schema, size_t at)
+{
+    const json_t *items = json_object_get(schema, "items");
+    const json_t *first = first_items(p, schema);
+    const json_t *rest = json_is_array(items) ? json_object_get(schema, "additionalItems") : items;
+
+    return at < json_array_size(first) ? json_array_get(first, at) : rest ? rest : json_true();
+}
+
+static bool items(struct proof *p, const struct schema_had *h, const struct schema_node *node)
+{
+    size_t n = json_array_size(first_items(p, node->json));
+
+    for (size_t i = 0; i < h->n; i++) {
+        size_t more = json_array_size(first_items(p, h->all[i]));
+
+        n = more > n ? more : n;
+    }
+    for (size_t at = 0; at <= n; at++) {
+        bool ret = proves(p, json_true(), item(p, node->json, at));
+
+        for (size_t i = 0; !ret && i < h->n; i++)
+            ret = proves(p, item(p, h->all[i], at), item(p, node->json, at));
+        if (!ret)
+            return false;
+    }
+    return true;
+}
+
+/* ---- all rules ---- */
+
+static bool fits(struct proof *p, const struct schema_had *h, const json_t *next);
+
+static bool any(struct proof *p, const struct schema_had *h, const json_t *schemas)
+{
+    for (size_t i = 0; i < json_array_size(schemas); i++) {
+        if (fits(p, h, json_array_get(schemas, i)))
+            return true;
+    }
+    return false;
+}
+
+static bool all(struct proof *p, const struct schema_had *h, const json_t *schemas)
+{
+    for (size_t i = 0; i < json_array_size(schemas); i++) {
+        if (!fits(p, h, json_array_get(schemas, i)))
+            return false;
+    }
+    return true;
+}
+
+static bool holds(struct proof *p, const struct schema_had *h, const struct schema_node *node,
+                  const struct schema_rule *r)
+{
+    const char *name = r->keyword->name;
+
+    if (schema_had_rule(h, node, r))
+        return true;
+    if (strcmp(name, "$ref") == 0)
+        return fits(p, h, r->target);
+    if (strcmp(name, "allOf") == 0)
+        return all(p, h, r->value);
+    if (strcmp(name, "anyOf") == 0)
+        return any(p, h, r->value);
+    if (strcmp(name, "properties") == 0)
+        return properties(p, h, r);
+    if (strcmp(name, "patternProperties") == 0)
+        return by_patterns(p, h, r);
+    if (strcmp(name, "additionalProperties") == 0)
+        return additional(p, h, node, r);
+    if (strcmp(name, "propertyNames") == 0)
+        return names(p, h, r);
+    if (strcmp(name, "items") == 0 || strcmp(name, "prefixItems") == 0 ||
+        strcmp(name, "additionalItems") == 0)
+        return items(p, h, node);
+    return false;
+}
+
+/* The old one names its values: each can be asked for. */
+static bool each_fits(const struct proof *p, const struct schema_had *h, const json_t *next)
+{
+    for (size_t i = 0; i < h->n; i++) {
+        const json_t *one = json_object_get(h->all[i], "const");
+        const json_t *some = json_object_get(h->all[i], "enum");
+        bool ret = one ? schema_part_takes(p->next, next, one, NULL) : some != NULL;
+
+        for (size_t j = 0; !one && ret && j < json_array_size(some); j++)
+            ret = schema_part_takes(p->next, next, json_array_get(some, j), NULL);
+        if (ret)
+            return true;
+    }
+    return false;
+}
+
+/* Each way of the old one by itself: what it adds to the rest. */
+static bool ways_fit(struct proof *p, const struct schema_had *h, const json_t *next)
+{
+    for (size_t i = 0; i < h->n; i++) {
+        const json_t *ways = json_object_get(h->all[i], "anyOf");
+        bool ret = true;
+
+        if (h->split & (1u << i))
+            continue;
+        ways = ways ? ways : json_object_get(h->all[i], "oneOf");
+        for (size_t j = 0; ret && j < json_array_size(ways); j++) {
+            struct schema_had with = *h;
+
+            with.split |= 1u << i;
+            schema_had_add(p->old, &with, json_array_get(ways, j));
+            ret = fits(p, &with, next);
+        }
+        if (ways && ret)
+            return true;
+    }
+    return false;
+}
+
+static bool fits(struct proof *p, const struct schema_had *h, const json_t *next)
+{
+    if (json_is_true(next) || h->nothing)
+        return true;
+    if (json_is_false(next) || ++p->steps > STEPS)
+        return false;
+    const struct schema_node *node = schema_node(p->next, next);
+
+    bool ret = true;
+
+    if (each_fits(p, h, next))
+        return true;
+    for (size_t i = 0; ret && i < node->rules_n; i++) {
+        ret = holds(p, h, node, &node->rules[i]);
+        if (!ret && !p->rule) {
+            p->at = node;
+            p->rule = node->rules[i].keyword->name;
+        }
+    }
+    return ret || ways_fit(p, h, next);
+}
+
+static bool proves(struct proof *p, const json_t *old, const json_t *next)
+{
+    struct schema_had h = {0};
+
+    if (json_is_true(next) || json_is_false(old))
+        return true;
+    for (size_t i = 0; i < p->open_n; i++) {
+        if (p->open[i].old == old && p->open[i].next == next)
+            return true;
+    }
+    if (p->open_n == OPEN_MAX)
+        return false;
+    p->open[p->open_n++] = (struct pair){old, next};
+    schema_had_add(p->old, &h, old);
+    bool ret = fits(p, &h, next);
+
+    p->open_n--;
+    return ret;
+}
+
+/* ---- examples ---- */
+
+static bool is_refuted(const struct json_schema *old, const struct json_schema *next,
+                       struct buf *why)
+{
+    struct rng rng;
+    bool ret = false;
+
+    rng_seed(&rng, 1);
+    for (int i = 0; !ret && i < EXAMPLES; i++) {
+        json_t *value = schema_example(old, next, &rng);
+        struct buf rule = {0};
+
+        ret = json_schema_takes(old, value, NULL) && !json_schema_takes(next, value, &rule);
+        if (ret) {
+            char *text = json_dumps(value, JSON_ENCODE_ANY | JSON_COMPACT);
+
+            buf_printf(why, "for example %s: %s", text, buf_cstr(&rule));
+            free(text);
+        }
+        buf_deinit(&rule);
+        json_decref(value);
+    }
+    return ret;
+}
+
+/* No part of it means something else by where one comes from. */
+static bool is_plain(const struct json_schema *s)
+{
+    for (const struct schema_node *n = s->first; n; n = n->next) {
+        if (json_object_get(n->json, "$dynamicRef"))
+            return false;
+    }
+    return true;
+}
+
+enum schema_change schema_change(const struct json_schema *old, const struct json_schema *next,
+                                 struct buf *why)
+{
+    struct proof p = {.old = old, .next = next};
+
+    if (old->draft == next->draft &&
+        (json_equal(old->all, next->all) || (is_plain(next) && proves(&p, old->all, next->all))))
+        return SCHEMA_TAKES;
+    if (is_refuted(old, next, why))
+        return SCHEMA_REFUSES;
+    buf_printf(why, "cannot determine whether \"%s\" at #%s rejects values that were valid before",
+               p.rule ? p.rule : "false", p.at ? p.at->place : "");
+    return SCHEMA_UNSURE;
+}

@@ -1,0 +1,14 @@
+#ifndef KITH_CALLS_SCHEMA_EXAMPLE_H
+#define KITH_CALLS_SCHEMA_EXAMPLE_H
+/*
+ * Generates values near the bounds of a schema. Most of them are valid, but the caller has to check that. The same
+ * random generator state gives the same values.
+ */
+#include "lib/base/rng.h"
+#include "lib/jsonschema/json_schema.h"
+
+/* `also`: another schema whose names of members are tried, too. A new reference. */
+json_t *schema_example(const struct json_schema *s, const struct json_schema *also,
+                       struct rng *rng);
+
+#endif

@@ -1,0 +1,183 @@
+#include "lib/jsonschema/schema_had.h"
+
+#include "lib/jsonschema/json_value.h"
+
+#include <string.h>
+
+#define ALL_TYPES 0xffu
+
+void schema_had_add(const struct json_schema *old, struct schema_had *h, const json_t *part)
+{
+    const struct schema_node *node = json_is_object(part) ? schema_node(old, part) : NULL;
+
+    h->nothing = h->nothing || json_is_false(part);
+    if (!node || h->n == SCHEMA_HAD)
+        return;
+    for (size_t i = 0; i < node->rules_n; i++) {
+        if (strcmp(node->rules[i].keyword->name, "$ref") == 0)
+            schema_had_add(old, h, node->rules[i].target);
+    }
+    if (old->draft == JSON_SCHEMA_DRAFT_7 && json_object_get(part, "$ref"))
+        return; /* draft 7 reads nothing beside a reference */
+    if (h->n < SCHEMA_HAD)
+        h->all[h->n++] = part;
+    const json_t *all = json_object_get(part, "allOf");
+
+    for (size_t i = 0; i < json_array_size(all); i++)
+        schema_had_add(old, h, json_array_get(all, i));
+}
+
+/* ---- types ---- */
+
+static unsigned had_types(const struct schema_had *h)
+{
+    unsigned ret = ALL_TYPES;
+
+    for (size_t i = 0; i < h->n; i++) {
+        const json_t *type = json_object_get(h->all[i], "type");
+
+        ret &= type ? schema_types(type) : ALL_TYPES;
+    }
+    return ret;
+}
+
+/* ---- rules that compare a number, or are the same or not ---- */
+
+static bool refers(const json_t *value)
+{
+    const char *key;
+    json_t *member;
+
+    for (size_t i = 0; i < json_array_size(value); i++) {
+        if (refers(json_array_get(value, i)))
+            return true;
+    }
+    json_object_foreach((json_t *)(uintptr_t)value, key, member)
+    {
+        if (strcmp(key, "$ref") == 0 || strcmp(key, "$dynamicRef") == 0 || refers(member))
+            return true;
+    }
+    return false;
+}
+
+/* How two values of a keyword compare where the old one is as strict: -1, it is not larger; 1, not smaller. */
+static int direction(const char *name)
+{
+    if (strncmp(name, "max", 3) == 0 || strcmp(name, "exclusiveMaximum") == 0)
+        return -1;
+    return strncmp(name, "min", 3) == 0 || strcmp(name, "exclusiveMinimum") == 0;
+}
+
+static bool bounds(const struct schema_had *h, const struct schema_rule *r)
+{
+    const char *name = r->keyword->name;
+    bool exclusive = strncmp(name, "exclusive", 9) == 0;
+    const char *other = strstr(name, "aximum")   ? exclusive ? "maximum" : "exclusiveMaximum"
+                        : strstr(name, "inimum") ? exclusive ? "minimum" : "exclusiveMinimum"
+                                                 : "";
+    int way = direction(name);
+
+    for (size_t i = 0; i < h->n; i++) {
+        const json_t *same = json_object_get(h->all[i], name);
+        const json_t *like = json_object_get(h->all[i], other);
+
+        if (same && json_number_order(same, r->value) * way >= 0)
+            return true;
+        if (like && json_number_order(like, r->value) * way >= exclusive)
+            return true;
+    }
+    return json_number_value(r->value) <= 0 && way > 0 && !strstr(name, "inimum"); /* any size */
+}
+
+/* What depends on more than its own value stands beside it. */
+static bool beside_too(const json_t *old, const struct schema_node *next, const char *name)
+{
+    static const char *const groups[][3] = {{"if", "then", "else"},
+                                            {"contains", "minContains", "maxContains"}};
+
+    for (size_t g = 0; g < 2; g++) {
+        for (size_t i = 1; strcmp(name, groups[g][0]) == 0 && i < 3; i++) {
+            const json_t *a = json_object_get(old, groups[g][i]);
+            const json_t *b = json_object_get(next->json, groups[g][i]);
+
+            if ((a || b) &&
+                (!a || !b || !json_equal((json_t *)(uintptr_t)a, (json_t *)(uintptr_t)b) ||
+                 refers(a)))
+                return false;
+        }
+    }
+    return true;
+}
+
+static bool is_repeated(const struct schema_had *h, const struct schema_node *node,
+                        const struct schema_rule *r)
+{
+    const char *name = r->keyword->name;
+
+    /* These say something of what others beside them leave. */
+    if (refers(r->value) || strncmp(name, "unevaluated", 11) == 0 ||
+        strncmp(name, "additional", 10) == 0 || strcmp(name, "items") == 0)
+        return false;
+    for (size_t i = 0; i < h->n; i++) {
+        const json_t *old = json_object_get(h->all[i], name);
+
+        if (old && json_same(old, r->value) && beside_too(h->all[i], node, name))
+            return true;
+    }
+    return false;
+}
+
+static bool multiple(const struct schema_had *h, const struct schema_rule *r)
+{
+    json_t *one = json_integer(1);
+    bool ret = !(had_types(h) & SCHEMA_TYPE(JSON_REAL)) && json_is_multiple(one, r->value);
+
+    json_decref(one);
+    for (size_t i = 0; i < h->n; i++) {
+        const json_t *old = json_object_get(h->all[i], "multipleOf");
+
+        ret = ret || (old && json_is_multiple(old, r->value));
+    }
+    return ret;
+}
+
+static bool requires(const struct schema_had *h, const char *name)
+{
+    for (size_t i = 0; i < h->n; i++) {
+        const json_t *names = json_object_get(h->all[i], "required");
+
+        for (size_t j = 0; j < json_array_size(names); j++) {
+            if (strcmp(json_string_value(json_array_get(names, j)), name) == 0)
+                return true;
+        }
+    }
+    return false;
+}
+
+static bool all_required(const struct schema_had *h, const json_t *names)
+{
+    for (size_t i = 0; i < json_array_size(names); i++) {
+        if (!requires(h, json_string_value(json_array_get(names, i))))
+            return false;
+    }
+    return true;
+}
+
+bool schema_had_rule(const struct schema_had *h, const struct schema_node *node,
+                     const struct schema_rule *r)
+{
+    const char *name = r->keyword->name;
+    unsigned types = had_types(h);
+
+    if (!(r->keyword->types & types) || is_repeated(h, node, r))
+        return true;
+    if (strcmp(name, "type") == 0)
+        return !(types & ~schema_types(r->value));
+    if (direction(name) != 0)
+        return bounds(h, r);
+    if (strcmp(name, "multipleOf") == 0)
+        return multiple(h, r);
+    if (strcmp(name, "required") == 0)
+        return all_required(h, r->value);
+    return strcmp(name, "uniqueItems") == 0 && !json_is_true(r->value);
+}

@@ -1,0 +1,24 @@
+#ifndef KITH_CALLS_SCHEMA_HAD_H
+#define KITH_CALLS_SCHEMA_HAD_H
+/*
+ * All constraints of a schema's old version on one value: its own rules, those that it refers to, and those of allOf.
+ * Only for schema_change.c. Missing a constraint can make a proof fail, but never makes it wrong.
+ */
+#include "lib/jsonschema/schema_parts.h"
+
+#define SCHEMA_HAD 16
+
+struct schema_had {
+    const json_t *all[SCHEMA_HAD];
+    size_t n;
+    unsigned split; /* bits: whose anyOf or oneOf was taken apart */
+    bool nothing;   /* it allows no value at all */
+};
+
+void schema_had_add(const struct json_schema *old, struct schema_had *h, const json_t *part);
+
+/* Whether it sees to a rule of the new one that looks at no other schema. */
+bool schema_had_rule(const struct schema_had *h, const struct schema_node *node,
+                     const struct schema_rule *r);
+
+#endif

@@ -1,0 +1,259 @@
+/* URIs, names and references (RFC 3986, 5.2; RFC 6901). */
+#include "lib/base/ascii.h"
+#include "lib/jsonschema/schema_parts.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+static int compare_names(const struct schema_name *a, const struct schema_name *b)
+{
+    return strcmp(a->name, b->name);
+}
+
+TREE_FUNCTIONS(name_tree, schema_name, by_name, compare_names)
+
+/* ---- URIs ---- */
+
+/* The length of "http:", 0: it has no scheme. */
+static size_t scheme_len(const char *uri)
+{
+    size_t len = strcspn(uri, ":/?#");
+
+    return len && uri[len] == ':' ? len + 1 : 0;
+}
+
+/* Where the path begins. */
+static size_t path_at(const char *uri)
+{
+    size_t at = scheme_len(uri);
+
+    return strncmp(uri + at, "//", 2) == 0 ? at + 2 + strcspn(uri + at + 2, "/?#") : at;
+}
+
+/* Takes "./" and "../" out of a path, in place. */
+static void remove_dots(char *path)
+{
+    char *out = path, *at = path;
+
+    while (*at) {
+        size_t len = strcspn(at, "/");
+        bool up = len == 2 && at[0] == '.' && at[1] == '.', stay = len == 1 && at[0] == '.';
+
+        if (up && out > path + 1) {
+            for (out--; out > path && out[-1] != '/';)
+                out--;
+        } else if (!up && !stay) {
+            memmove(out, at, len + (at[len] == '/'));
+            out += len + (at[len] == '/');
+        }
+        at += len + (at[len] == '/');
+    }
+    *out = 0;
+}
+
+/* A reference without its fragment, from a base without one. */
+static char *join(struct arena *mem, const char *base, struct bytes ref)
+{
+    char *own = arena_str(mem, ref);
+    size_t path = path_at(base), keep = path;
+
+    if (!ref.len)
+        return arena_str(mem, bytes_str(base));
+    if (scheme_len(own))
+        return own;
+    if (strncmp(own, "//", 2) == 0) {
+        keep = scheme_len(base);
+    } else if (*own != '/') {
+        size_t query = strcspn(base + path, "?");
+
+        for (size_t i = 0; i < query; i++) {
+            if (base[path + i] == '/')
+                keep = path + i + 1;
+        }
+    }
+    char *ret = arena_printf(mem, "%.*s%s", (int)keep, base, own);
+    char *from = ret + path_at(ret);
+
+    remove_dots(*from == '/' ? from + 1 : from);
+    return ret;
+}
+
+/* ---- names ---- */
+
+static bool is_seven(const struct json_schema *s)
+{
+    return s->draft == JSON_SCHEMA_DRAFT_7;
+}
+
+static const char *id_of(const struct json_schema *s, const json_t *json)
+{
+    /* Beside a reference draft 7 reads nothing. */
+    if (is_seven(s) && json_object_get(json, "$ref"))
+        return NULL;
+    return json_string_value(json_object_get(json, "$id"));
+}
+
+const char *schema_base(struct json_schema *s, const json_t *json, const char *base)
+{
+    const char *id = id_of(s, json);
+
+    return id && *id != '#' ? join(&s->mem, base, bytes_of(id, strcspn(id, "#"))) : base;
+}
+
+static const struct schema_name *find(const struct json_schema *s, const char *name)
+{
+    return TREE_FIND(name_tree, (struct name_tree *)(uintptr_t)&s->names,
+                     &(struct schema_name){.name = name});
+}
+
+static void add(struct json_schema *s, const char *base, const char *anchor, const json_t *json,
+                const struct schema_node *node, bool dynamic)
+{
+    struct schema_name *n = arena_alloc(&s->mem, sizeof(*n));
+
+    *n = (struct schema_name){.name = arena_printf(&s->mem, "%s#%s", base, anchor),
+                              .json = json,
+                              .node = node,
+                              .dynamic = dynamic};
+    TREE_INSERT(name_tree, &s->names, n);
+}
+
+void schema_name_whole(struct json_schema *s, const json_t *json, const char *base)
+{
+    add(s, base, "", json, schema_node(s, json), false);
+}
+
+void schema_name_all(struct json_schema *s, const struct schema_node *node)
+{
+    const char *id = id_of(s, node->json);
+
+    if (id && *id != '#')
+        schema_name_whole(s, node->json, node->base);
+    if (id && *id == '#' && is_seven(s))
+        add(s, node->base, id + 1, node->json, node, false);
+    if (is_seven(s))
+        return;
+    const char *anchor = json_string_value(json_object_get(node->json, "$anchor"));
+    const char *dynamic = json_string_value(json_object_get(node->json, "$dynamicAnchor"));
+
+    if (dynamic)
+        add(s, node->base, dynamic, node->json, node, true);
+    if (anchor)
+        add(s, node->base, anchor, node->json, node, false);
+}
+
+const json_t *schema_dynamic(const struct json_schema *s, const char *base, const char *name)
+{
+    struct buf key = {0};
+
+    buf_printf(&key, "%s#%s", base, name);
+    const struct schema_name *found = find(s, buf_cstr(&key));
+
+    buf_deinit(&key);
+    return found && found->dynamic ? found->json : NULL;
+}
+
+/* ---- references ---- */
+
+/* In place: %25 is '%'. */
+static void decode(char *text)
+{
+    char *out = text;
+
+    for (; *text; text++) {
+        bool coded = *text == '%' && ascii_hex_value(text[1]) >= 0 && ascii_hex_value(text[2]) >= 0;
+
+        *out++ = coded ? (char)(ascii_hex_value(text[1]) * 16 + ascii_hex_value(text[2])) : *text;
+        text += coded ? 2 : 0;
+    }
+    *out = 0;
+}
+
+/* In place: ~1 is '/', ~0 is '~'. */
+static void unescape(char *key)
+{
+    char *out = key;
+
+    for (; *key; key++) {
+        bool coded = *key == '~' && (key[1] == '0' || key[1] == '1');
+
+        *out++ = coded ? (key[1] == '0' ? '~' : '/') : *key;
+        key += coded;
+    }
+    *out = 0;
+}
+
+static const json_t *step(const json_t *json, char *key)
+{
+    char *end;
+
+    unescape(key);
+    if (!json_is_array(json))
+        return json_object_get(json, key);
+    unsigned long at = strtoul(key, &end, 10);
+
+    return *end || !*key ? NULL : json_array_get(json, at);
+}
+
+/* Follows a JSON pointer; what it leads to may stand where no schema was expected. */
+static const json_t *follow(struct json_schema *s, const struct schema_name *whole, char *pointer,
+                            struct buf *why)
+{
+    const json_t *json = whole->json;
+    const char *base = whole->node ? whole->node->base : "";
+    const char *place =
+        arena_printf(&s->mem, "%s%s", whole->node ? whole->node->place : "", pointer);
+
+    for (char *key = pointer + 1; json && key;) {
+        char *slash = strchr(key, '/');
+
+        if (slash)
+            *slash = 0;
+        json = step(json, key);
+        base = json_is_object(json) ? schema_base(s, json, base) : base;
+        key = slash ? slash + 1 : NULL;
+    }
+    if (json && json_is_object(json) && !schema_node(s, json) &&
+        !schema_add(s, json, base, place, why))
+        return NULL;
+    return json_is_object(json) || json_is_boolean(json) ? json : NULL;
+}
+
+/* A draft's own schema is there for whoever refers to it. */
+static bool add_meta(struct json_schema *s, const char *uri, struct buf *why)
+{
+    enum json_schema_draft draft;
+
+    if (!schema_meta_draft(&draft, uri) || s->meta[draft])
+        return false;
+    s->meta[draft] = json_loads(schema_meta_text(draft), 0, NULL);
+    return schema_add(s, s->meta[draft], "", uri, why);
+}
+
+bool schema_resolve(struct json_schema *s, const struct schema_node *from, struct schema_rule *rule,
+                    struct buf *why)
+{
+    const char *text = json_string_value(rule->value);
+    size_t before = strcspn(text, "#");
+    const char *uri = join(&s->mem, from->base, bytes_of(text, before));
+    char *fragment = arena_str(&s->mem, bytes_str(text[before] ? text + before + 1 : ""));
+    const struct schema_name *whole = find(s, arena_printf(&s->mem, "%s#", uri));
+
+    if (!whole && add_meta(s, uri, why))
+        whole = find(s, arena_printf(&s->mem, "%s#", uri));
+    decode(fragment);
+    if (whole && *fragment == '/') {
+        rule->target = follow(s, whole, fragment, why);
+    } else {
+        const struct schema_name *named = find(s, arena_printf(&s->mem, "%s#%s", uri, fragment));
+
+        rule->target = named ? named->json : NULL;
+        rule->dynamic = named && named->dynamic ? fragment : NULL;
+    }
+    if (!rule->target && !why->len)
+        buf_printf(
+            why,
+            "#%s: %s \"%s\" cannot be resolved: nothing is fetched, so it must be in the schema",
+            from->place, rule->keyword->name, text);
+    return rule->target != NULL;
+}

@@ -1,0 +1,37 @@
+#ifndef KITH_OS_HTTP_GET_H
+#define KITH_OS_HTTP_GET_H
+/*
+ * One-off HTTP requests of the daemon's actors, such as health checks and webhooks, in the actor's epoll loop. Each has
+ * a client (http_client.h) and a connection of its own. There is no timeout: the caller cancels a request.
+ *
+ * libcurl is loaded by the first request: it is the library that uses most memory, and many hosts run no HTTP check.
+ */
+#include "lib/os/http_client.h"
+
+#define HTTP_GET_BODY_MAX 65536 /* bytes of a response that are read */
+#define HTTP_GET_KEPT_MAX 256   /* and that are returned */
+
+struct http_get;
+
+/* Sockets are added to `epoll_fd` with the event data (tag << 32 | descriptor). */
+struct http_get *http_get_new(int epoll_fd, uint32_t tag);
+/* No request may be in progress. */
+void http_get_free(struct http_get *h);
+
+/*
+ * The limits, the timeout, the user agent and `has_body` of the call are set here. `owner` is repeated in the
+ * response. Returns a handle for http_get_cancel(), or NULL and a static text in *ret_why.
+ */
+void *http_get_start(struct http_get *h, const struct http_call *call, void *owner,
+                     const char **ret_why);
+void http_get_cancel(void *handle);
+
+/* epoll has reported these `events` for one of its sockets. */
+void http_get_ready(struct http_get *h, int fd, uint32_t events);
+void http_get_time(struct http_get *h, kith_time now_us); /* to be called at its deadline */
+kith_time http_get_deadline(const struct http_get *h);
+
+/* False: no request has ended. Otherwise its handle is now invalid, and *ret lives until the next call. */
+bool http_get_next(struct http_get *h, struct http_response *ret);
+
+#endif

@@ -1,0 +1,96 @@
+#include "lib/os/own_addr.h"
+
+#include "lib/base/default_ports.h"
+
+#include <arpa/inet.h>
+#include <ifaddrs.h>
+#include <net/if.h>
+#include <netdb.h>
+#include <string.h>
+#include <unistd.h>
+
+static char *text_of(struct arena *mem, const struct sockaddr *addr)
+{
+    char text[INET6_ADDRSTRLEN] = "";
+
+    if (addr->sa_family == AF_INET)
+        inet_ntop(AF_INET, &((const struct sockaddr_in *)(const void *)addr)->sin_addr, text,
+                  sizeof(text));
+    else
+        inet_ntop(AF_INET6, &((const struct sockaddr_in6 *)(const void *)addr)->sin6_addr, text,
+                  sizeof(text));
+    return arena_str(mem, bytes_str(text));
+}
+
+/* HOST of HOST, HOST:PORT, [HOST]:PORT and of an IPv6 address alone. */
+static char *host_of(struct arena *mem, struct bytes seed)
+{
+    char *host = arena_str(mem, seed), *colon = strrchr(host, ':');
+
+    if (host[0] == '[') {
+        host++;
+        host[strcspn(host, "]")] = '\0';
+    } else if (colon && strchr(host, ':') == colon) {
+        *colon = '\0';
+    }
+    return host;
+}
+
+char *own_addr_towards(struct arena *mem, struct bytes seed)
+{
+    struct addrinfo hints = {.ai_socktype = SOCK_DGRAM}, *found = NULL;
+    struct sockaddr_storage own = {0};
+    socklen_t len = sizeof(own);
+    char *text = NULL;
+
+    /* Any port will do, because nothing is sent. */
+    if (getaddrinfo(host_of(mem, seed), PORT_TEXT(PORT_BASE), &hints, &found) != 0)
+        return NULL;
+    int fd = socket(found->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+
+    if (fd >= 0 && connect(fd, found->ai_addr, found->ai_addrlen) == 0 &&
+        getsockname(fd, (struct sockaddr *)&own, &len) == 0)
+        text = text_of(mem, (struct sockaddr *)&own);
+    if (fd >= 0)
+        close(fd);
+    freeaddrinfo(found);
+    return text;
+}
+
+/* Others reach it: neither loopback nor good for one link only. */
+static bool is_outside(const struct ifaddrs *i)
+{
+    if (!i->ifa_addr || !(i->ifa_flags & IFF_UP) || (i->ifa_flags & IFF_LOOPBACK))
+        return false;
+    if (i->ifa_addr->sa_family == AF_INET)
+        return true;
+    return i->ifa_addr->sa_family == AF_INET6 &&
+           !IN6_IS_ADDR_LINKLOCAL(
+               &((const struct sockaddr_in6 *)(const void *)i->ifa_addr)->sin6_addr);
+}
+
+char *own_addr_only(struct arena *mem, char **ret_all)
+{
+    struct ifaddrs *all = NULL;
+    char *first = NULL;
+    size_t n = 0;
+
+    *ret_all = arena_str(mem, bytes_str(""));
+    if (getifaddrs(&all) != 0)
+        return NULL;
+    /* An IPv6 address counts only where there is no other: most hosts have one of each. */
+    for (int family = AF_INET; n == 0; family = AF_INET6) {
+        for (const struct ifaddrs *i = all; i; i = i->ifa_next) {
+            if (!is_outside(i) || i->ifa_addr->sa_family != family)
+                continue;
+            char *text = text_of(mem, i->ifa_addr);
+
+            *ret_all = arena_printf(mem, "%s%s%s", *ret_all, n ? ", " : "", text);
+            first = n++ ? first : text;
+        }
+        if (family == AF_INET6)
+            break;
+    }
+    freeifaddrs(all);
+    return n == 1 ? first : NULL;
+}

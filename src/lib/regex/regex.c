@@ -1,0 +1,232 @@
+#define PCRE2_CODE_UNIT_WIDTH 8
+#include "lib/regex/regex.h"
+
+#include "lib/base/mem.h"
+
+#include <pcre2.h>
+#include <string.h>
+
+#define HEAP_KIB            256u /* of one search */
+#define JAVASCRIPT_HEAP_KIB 1024u
+#define BYTES_PER_STEP      16u /* that a repetition passes over */
+
+struct regex {
+    pcre2_code *code;
+    pcre2_match_data *found;
+    pcre2_match_context *limits;
+    struct budget *budget;
+};
+
+struct budget { /* of one search */
+    int64_t steps;
+    size_t position;
+};
+
+static void *get(size_t size, void *mem)
+{
+    return arena_alloc(mem, size);
+}
+
+static void give_back(void *data, void *mem)
+{
+    (void)data;
+    (void)mem; /* all of it goes together */
+}
+
+struct problem {
+    PCRE2_UCHAR text[128];
+    PCRE2_SIZE offset;
+};
+
+/* `memory` is NULL for the heap. */
+static bool compile(struct regex *p, struct bytes text, uint32_t options,
+                    pcre2_compile_context *how, pcre2_general_context *memory, struct problem *ret)
+{
+    int error;
+
+    p->code =
+        pcre2_compile(text.data ? text.data : (PCRE2_SPTR) "", text.len,
+                      PCRE2_UTF | PCRE2_NEVER_BACKSLASH_C | options, &error, &ret->offset, how);
+    if (!p->code) {
+        pcre2_get_error_message(error, ret->text, sizeof(ret->text));
+        return false;
+    }
+    p->found = pcre2_match_data_create(REGEX_GROUPS, memory);
+    p->limits = pcre2_match_context_create(memory);
+    return true;
+}
+
+static struct regex *compile_in(struct arena *mem, struct bytes text, uint32_t options,
+                                uint32_t newline, const char **ret_why)
+{
+    struct regex *p = arena_alloc(mem, sizeof(*p));
+    pcre2_general_context *memory = pcre2_general_context_create(get, give_back, mem);
+    pcre2_compile_context *how = pcre2_compile_context_create(memory);
+    struct problem problem = {0};
+
+    pcre2_set_max_pattern_length(how, REGEX_MAX);
+    pcre2_set_newline(how, newline);
+    if (!compile(p, text, options, how, memory, &problem)) {
+        *ret_why =
+            arena_printf(mem, "%s, at offset %zu", (const char *)problem.text, problem.offset);
+        return NULL;
+    }
+    pcre2_set_heap_limit(p->limits, HEAP_KIB);
+    return p;
+}
+
+const struct regex *regex_compile(struct bytes text, struct arena *mem)
+{
+    const char *why;
+
+    return compile_in(mem, text, /* options= */ 0, PCRE2_NEWLINE_LF, &why);
+}
+
+static int spend_step(pcre2_callout_block *at, void *arg)
+{
+    struct budget *b = arg;
+
+    if (at->current_position > b->position)
+        b->steps -= (int64_t)((at->current_position - b->position) / BYTES_PER_STEP);
+    b->position = at->current_position;
+    return --b->steps < 0 ? PCRE2_ERROR_CALLOUT : 0;
+}
+
+const struct regex *regex_for_lines(struct bytes text, struct arena *mem, const char **ret_why)
+{
+    struct regex *p = compile_in(mem, text, PCRE2_MATCH_INVALID_UTF | PCRE2_AUTO_CALLOUT,
+                                 PCRE2_NEWLINE_ANYCRLF, ret_why);
+
+    if (p) {
+        p->budget = arena_alloc(mem, sizeof(*p->budget));
+        pcre2_set_callout(p->limits, spend_step, p->budget);
+    }
+    return p;
+}
+
+/* JavaScript knows Unicode's general categories by their long names, too; PCRE2 has the short ones alone. */
+static const struct {
+    const char *name, *brief;
+} categories[] = {
+    {"Letter", "L"},
+    {"Uppercase_Letter", "Lu"},
+    {"Lowercase_Letter", "Ll"},
+    {"Titlecase_Letter", "Lt"},
+    {"Modifier_Letter", "Lm"},
+    {"Other_Letter", "Lo"},
+    {"Mark", "M"},
+    {"Nonspacing_Mark", "Mn"},
+    {"Spacing_Mark", "Mc"},
+    {"Enclosing_Mark", "Me"},
+    {"Number", "N"},
+    {"Decimal_Number", "Nd"},
+    {"Letter_Number", "Nl"},
+    {"Other_Number", "No"},
+    {"Punctuation", "P"},
+    {"Connector_Punctuation", "Pc"},
+    {"Dash_Punctuation", "Pd"},
+    {"Open_Punctuation", "Ps"},
+    {"Close_Punctuation", "Pe"},
+    {"Initial_Punctuation", "Pi"},
+    {"Final_Punctuation", "Pf"},
+    {"Other_Punctuation", "Po"},
+    {"Symbol", "S"},
+    {"Math_Symbol", "Sm"},
+    {"Currency_Symbol", "Sc"},
+    {"Modifier_Symbol", "Sk"},
+    {"Other_Symbol", "So"},
+    {"Separator", "Z"},
+    {"Space_Separator", "Zs"},
+    {"Line_Separator", "Zl"},
+    {"Paragraph_Separator", "Zp"},
+    {"Other", "C"},
+    {"Control", "Cc"},
+    {"Format", "Cf"},
+    {"Surrogate", "Cs"},
+    {"Private_Use", "Co"},
+    {"Unassigned", "Cn"},
+};
+
+/* The short name of what stands in \p{...}; else the same. */
+static struct bytes brief_name(struct bytes name)
+{
+    for (size_t i = 0; i < sizeof(categories) / sizeof(*categories); i++) {
+        if (bytes_equal_str(name, categories[i].name))
+            return bytes_str(categories[i].brief);
+    }
+    return name;
+}
+
+static void translate(struct buf *out, struct bytes text)
+{
+    for (size_t i = 0; i < text.len; i++) {
+        bool escape = text.data[i] == '\\' && i + 1 < text.len;
+        bool property = escape && i + 2 < text.len && (text.data[i + 1] | 0x20) == 'p' &&
+                        text.data[i + 2] == '{';
+        const uint8_t *end = property ? memchr(text.data + i, '}', text.len - i) : NULL;
+
+        buf_append(out, text.data + i, property ? 3 : escape ? 2 : 1);
+        i += property ? 2 : escape;
+        if (end) {
+            struct bytes name =
+                brief_name(bytes_of(text.data + i + 1, (size_t)(end - text.data) - i - 1));
+
+            buf_append(out, name.data, name.len);
+            i = (size_t)(end - text.data) - 1;
+        }
+    }
+}
+
+struct regex *regex_javascript_new(struct bytes text, struct buf *why)
+{
+    uint32_t options = PCRE2_DOLLAR_ENDONLY | PCRE2_ALLOW_EMPTY_CLASS | PCRE2_MATCH_UNSET_BACKREF;
+    struct regex *p = mem_alloc(sizeof(*p));
+    pcre2_compile_context *how = pcre2_compile_context_create(NULL);
+    struct problem problem = {0};
+    struct buf own = {0};
+
+    translate(&own, text);
+    pcre2_set_max_pattern_length(how, REGEX_JAVASCRIPT_MAX);
+    pcre2_set_newline(how, PCRE2_NEWLINE_ANYCRLF);
+    pcre2_set_compile_extra_options(how, PCRE2_EXTRA_ALT_BSUX);
+    bool valid = compile(p, buf_bytes(&own), options, how, /* memory= */ NULL, &problem);
+
+    buf_deinit(&own);
+    pcre2_compile_context_free(how);
+    if (!valid) {
+        buf_str(why, (const char *)problem.text);
+        mem_free(p);
+        return NULL;
+    }
+    pcre2_set_heap_limit(p->limits, JAVASCRIPT_HEAP_KIB);
+    return p;
+}
+
+void regex_javascript_free(struct regex *p)
+{
+    pcre2_match_context_free(p->limits);
+    pcre2_match_data_free(p->found);
+    pcre2_code_free(p->code);
+    mem_free(p);
+}
+
+int regex_find(const struct regex *p, struct bytes text, uint32_t steps)
+{
+    if (p->budget)
+        *p->budget = (struct budget){.steps = steps};
+    pcre2_set_match_limit(p->limits, steps);
+    pcre2_set_depth_limit(p->limits, steps);
+    int r = pcre2_match(p->code, text.data ? text.data : (PCRE2_SPTR) "", text.len, 0,
+                        p->budget ? 0 : PCRE2_NO_UTF_CHECK, p->found, p->limits);
+
+    return r >= 0 ? 1 : r == PCRE2_ERROR_NOMATCH ? 0 : -1;
+}
+
+struct bytes regex_group(const struct regex *p, struct bytes text, unsigned i)
+{
+    const PCRE2_SIZE *at = pcre2_get_ovector_pointer(p->found);
+
+    if (i >= REGEX_GROUPS || at[2 * i] == PCRE2_UNSET || at[2 * i + 1] < at[2 * i])
+        return (struct bytes){0};
+    return bytes_of(text.data + at[2 * i], at[2 * i + 1] - at[2 * i]);
+}

@@ -1,9 +1,0 @@
-#ifndef KITH_VIEW_SERVICE_FIELDS_H
-#define KITH_VIEW_SERVICE_FIELDS_H
-/* Services: their instances, checks, endpoints, needs, changes and data, for reply_fields.c. */
-#include "view/column.h"
-
-extern const struct columns service_columns, instance_columns, check_result_columns,
-    endpoint_columns, graph_columns, rollout_columns, data_columns;
-
-#endif

@@ -1,0 +1,239 @@
+#include "workload/image/image_accept.h"
+
+#include "core/wire/gen/push.h"
+#include "lib/base/volume_names.h"
+#include "workload/image/image_blobs.h"
+#include "workload/image/image_description.h"
+#include "workload/image/image_link.h"
+#include "workload/runtime/architecture.h"
+#include "workload/runtime/rundir.h"
+
+#include <inttypes.h>
+#include <string.h>
+#include <unistd.h>
+
+#define MEDIA_TYPE "application/vnd.oci.image."
+
+struct accepting {
+    struct fetch *fetch;
+    int (*bring)(struct fetch *f);
+    struct push_order order;
+    struct image_description image;
+    struct push_result result;
+};
+
+/* ---- the layout ---- */
+
+/* The annotation gives each owner its own directory for the same image. */
+static bool print_manifest(struct buf *out, struct fetch *f, const char *config)
+{
+    const struct image_description *image = f->push;
+
+    buf_printf(
+        out,
+        "{\"schemaVersion\":2,\"annotations\":{\"kith.owner\":\"%s\"},\"config\":{\"mediaType\":\"" MEDIA_TYPE
+        "config.v1+json\",\"digest\":\"sha256:%s\",\"size\":%zu},\"layers\":[",
+        images_blob_directory(f->reference, &f->mem), config, image->config.len);
+    for (uint32_t i = 0; i < image->layers_n; i++) {
+        uint64_t bytes;
+        const char *blob = image_blobs_find(f, image->diff_ids[i], &bytes);
+
+        if (!blob)
+            return false;
+        buf_printf(out,
+                   "%s{\"mediaType\":\"" MEDIA_TYPE
+                   "layer.v1.tar+zstd\",\"digest\":\"sha256:%s\",\"size\":%" PRIu64 "}",
+                   i ? "," : "", blob, bytes);
+    }
+    buf_str(out, "]}");
+    return true;
+}
+
+int image_accept_write_layout(struct fetch *f)
+{
+    const char *blobs = image_blobs_path(f, "");
+    const char *config = image_description_hash(f->push->config, &f->mem);
+    struct buf text = {0};
+    bool complete = print_manifest(&text, f, config);
+    struct bytes manifest = arena_bytes(&f->mem, buf_bytes(&text));
+    const char *digest = image_description_hash(manifest, &f->mem);
+
+    buf_deinit(&text);
+    if (!complete) {
+        fetch_say("a layer of %s was damaged or removed on the host: try again", f->what);
+        return FETCH_HOST;
+    }
+    if (rundir_write(blobs, config, f->push->config, /* sync= */ false) != 0 ||
+        rundir_write(blobs, digest, manifest, /* sync= */ false) != 0)
+        return fetch_fail(f, "store");
+    return image_blobs_write_index(f, digest);
+}
+
+/* ---- the layers ---- */
+
+static int take_uploads(struct accepting *a)
+{
+    struct fetch *f = a->fetch;
+
+    for (uint32_t i = 0; i < a->order.request.layers_n; i++) {
+        const struct uploaded_layer *sent = &a->order.request.layers[i];
+
+        if (!blob_digest_ok(sent->blob) || !blob_digest_ok(sent->diff_id)) {
+            fetch_say("an uploaded layer has no SHA-256 digest");
+            return FETCH_WRONG;
+        }
+        int rc =
+            image_blobs_take_upload(f, &(struct image_layer){arena_str(&f->mem, sent->blob),
+                                                             arena_str(&f->mem, sent->diff_id)});
+
+        if (rc == IMAGE_BLOBS_DAMAGED)
+            a->result.damaged = true;
+        else if (rc != 0)
+            return fetch_fail(f, "store");
+    }
+    return FETCH_DONE;
+}
+
+/* A client repeats a push if other hosts could not copy the image. Only then is it worth reading all its blobs. */
+static void verify_if_present(struct accepting *a)
+{
+    struct fetch *f = a->fetch;
+    struct image present;
+
+    if (a->order.request.layers_n || !images_find(&present, f->store, f->reference, &f->mem))
+        return;
+    for (uint32_t i = 0; i < a->image.layers_n; i++) {
+        uint64_t bytes;
+        const char *blob = image_blobs_find(f, a->image.diff_ids[i], &bytes);
+
+        if (blob && image_blobs_reopen_corrupt(f, blob))
+            a->result.damaged = true;
+    }
+    close(present.lock_fd);
+}
+
+static bool is_repeated(const struct image_description *image, uint32_t position)
+{
+    for (uint32_t i = 0; i < position; i++) {
+        if (strcmp(image->diff_ids[i], image->diff_ids[position]) == 0)
+            return true;
+    }
+    return false;
+}
+
+static void list_missing(struct accepting *a)
+{
+    uint32_t *missing = arena_array(&a->fetch->mem, a->image.layers_n + 1, sizeof(*missing));
+    uint64_t bytes;
+
+    a->result.missing = missing;
+    a->result.missing_n = 0;
+    for (uint32_t i = 0; i < a->image.layers_n; i++) {
+        if (!image_blobs_find(a->fetch, a->image.diff_ids[i], &bytes) && !is_repeated(&a->image, i))
+            missing[a->result.missing_n++] = i;
+    }
+}
+
+/* Hosts are usually closer to each other than to the client. If this fails, the client sends more. */
+static void copy_previous(struct accepting *a)
+{
+    const struct fetch *f = a->fetch;
+    struct fetch previous = {.store = f->store,
+                             .reference = a->order.previous,
+                             .what = "the previous image",
+                             .able = f->able,
+                             .most_bytes = f->most_bytes};
+
+    (void)a->bring(&previous);
+    arena_deinit(&previous.mem);
+    list_missing(a);
+}
+
+/* ---- the image ---- */
+
+static int read_order(struct accepting *a, int file)
+{
+    struct fetch *f = a->fetch;
+    struct buf input = {0}, why = {0};
+    struct wire_error err;
+    bool ok =
+        lseek(file, 0, SEEK_SET) == 0 && image_link_read_all(file, &input) &&
+        push_order_decode(&a->order, arena_bytes(&f->mem, buf_bytes(&input)), &f->mem, &err) == 0 &&
+        image_description_read(&a->image, a->order.request.config, &f->mem, &why);
+
+    if (!ok)
+        fetch_say("%s", why.len ? buf_cstr(&why) : "the request is invalid");
+    buf_deinit(&input);
+    buf_deinit(&why);
+    return ok ? FETCH_DONE : FETCH_WRONG;
+}
+
+static int check_host(const struct accepting *a)
+{
+    if (geteuid() != 0)
+        fetch_say(
+            "this host cannot store images, because its kithd does not run as root: use another host with -a");
+    else if (!architecture_runs_here(a->image.architecture))
+        fetch_say(
+            "the image is built for %s, which is not this host's CPU architecture: build it for the host's, or "
+            "use a host with %s with -a",
+            a->image.architecture, a->image.architecture);
+    else
+        return FETCH_DONE;
+    return FETCH_HOST;
+}
+
+static int store(struct accepting *a)
+{
+    struct fetch *f = a->fetch;
+
+    f->push = &a->image;
+    int rc = a->bring(f);
+
+    for (uint32_t i = 0; i < a->order.request.layers_n; i++)
+        image_blobs_drop_upload(f, arena_str(&f->mem, a->order.request.layers[i].blob));
+    if (rc != FETCH_DONE)
+        image_blobs_sweep(f->store, INT32_MAX);
+    a->image.facts.reference = a->image.facts.pushed = a->order.request.reference;
+    a->result.facts = &a->image.facts;
+    f->push = NULL;
+    return rc;
+}
+
+static int answer(const struct accepting *a, int file)
+{
+    struct buf out = {0};
+
+    push_result_encode(&out, &a->result);
+    bool ok = ftruncate(file, 0) == 0 && lseek(file, 0, SEEK_SET) == 0 &&
+              image_link_write(file, buf_bytes(&out));
+    int rc = ok ? FETCH_DONE : fetch_fail(a->fetch, "report on");
+
+    buf_deinit(&out);
+    return rc;
+}
+
+int image_accept(struct fetch *f, int file, int (*fetch)(struct fetch *f))
+{
+    struct accepting a = {.fetch = f, .bring = fetch, .result.max_bytes = f->most_bytes};
+    int rc = read_order(&a, file);
+
+    if (rc != FETCH_DONE)
+        return rc;
+    f->what = "the image";
+    f->reference = bytes_str(arena_printf(&f->mem, BYTES_FMT "@" BYTES_FMT,
+                                          BYTES_ARG(a.order.request.reference),
+                                          BYTES_ARG(a.image.facts.digest)));
+    rc = check_host(&a);
+    if (rc == FETCH_DONE)
+        rc = take_uploads(&a);
+    if (rc != FETCH_DONE)
+        return rc;
+    verify_if_present(&a);
+    list_missing(&a);
+    if (a.result.missing_n && a.order.previous.len && !a.order.request.layers_n)
+        copy_previous(&a);
+    if (!a.result.missing_n)
+        rc = store(&a);
+    return rc == FETCH_DONE ? answer(&a, file) : rc;
+}

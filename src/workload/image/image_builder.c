@@ -1,0 +1,274 @@
+#include "workload/image/image_builder.h"
+
+#include "lib/os/file.h"
+#include "workload/runtime/architecture.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define BUILDKIT            "DOCKER_BUILDKIT"
+#define ID_MAX_BYTES        256
+#define FIXED_ARGUMENTS_MAX 16
+
+static const char *const names[] = {"docker", "podman", "buildah"};
+
+bool image_builder_parse(enum builder_kind *ret, const char *name)
+{
+    for (*ret = BUILDER_DOCKER; *ret < BUILDER_ANY; ++*ret) {
+        if (name && strcmp(name, names[*ret]) == 0)
+            return true;
+    }
+    return !name || !*name;
+}
+
+const char *image_builder_name(enum builder_kind kind)
+{
+    return kind < BUILDER_ANY ? names[kind] : "a builder";
+}
+
+/* ---- which one ---- */
+
+/* `flag` may be followed by =VALUE. */
+static bool has_flag(const struct image_builder *b, const char *flag)
+{
+    size_t len = strcspn(flag, "=");
+
+    for (const char *at = b->help; (at = strstr(at, "--")) != NULL; at += 2) {
+        if (strncmp(at, flag, len) == 0 && at[len] == ' ')
+            return true;
+    }
+    return false;
+}
+
+static bool read_help(struct image_builder *b, struct image_work *w)
+{
+    struct image_command c = {.argv = (const char *[]){names[b->kind], "build", "--help", NULL},
+                              .variables = (const char *[]){b->variable, NULL}};
+    bool ok = image_work_run(w, &c);
+
+    b->help = c.printed;
+    return ok &&
+           (has_flag(b, "--iidfile") || image_work_fail(w, "%s cannot build", names[b->kind]));
+}
+
+static bool try_builder(struct image_builder *b, struct image_work *w)
+{
+    struct image_command version = {.argv = (const char *[]){"docker", "version", NULL}};
+
+    if (b->kind != BUILDER_DOCKER)
+        return read_help(b, w);
+    if (!image_work_run(w, &version)) /* which needs the daemon */
+        return false;
+    if (strstr(version.printed, "Podman"))
+        return image_work_fail(w, "docker is an alias of podman");
+    /* Before version 23 BuildKit has to be asked for. From then on it needs the buildx plugin. */
+    b->variable = getenv(BUILDKIT) ? NULL : BUILDKIT "=1";
+    if (read_help(b, w))
+        return true;
+    b->variable = NULL;
+    return read_help(b, w);
+}
+
+bool image_builder_find(struct image_builder *ret, struct image_work *w, enum builder_kind wanted)
+{
+    const char *reasons = "";
+
+    for (enum builder_kind kind = BUILDER_DOCKER; kind < BUILDER_ANY; kind++) {
+        if (wanted != BUILDER_ANY && wanted != kind)
+            continue;
+        *ret = (struct image_builder){.kind = kind};
+        if (try_builder(ret, w))
+            return true;
+        reasons = arena_printf(&w->mem, "%s\n  %s", reasons, buf_cstr(&w->why));
+    }
+    return image_work_fail(
+        w,
+        "`build` needs a builder that works on this machine:%s\nInstall one, such as with `apt install buildah`, or deploy with --no-build",
+        reasons);
+}
+
+/* ---- building ---- */
+
+bool image_builder_check(const struct image_builder *b, struct image_work *w,
+                         const struct compose_build *build)
+{
+    if (*build->context == '/' && access(build->context, X_OK) != 0)
+        return image_work_fail(w, "%s: cannot use the build context %s: %s", build->service,
+                               build->context, strerror(errno));
+    for (const struct build_option *o = build->options; o; o = o->next) {
+        if (!has_flag(b, o->argument))
+            return image_work_fail(
+                w,
+                "%s: %s cannot be honoured: this %s has no `build %.*s`. Upgrade it, or choose another with --builder (--ignore %s deploys without it)",
+                build->service, o->key, names[b->kind], (int)strcspn(o->argument, "="), o->argument,
+                o->key);
+    }
+    return true;
+}
+
+static const char *write_dockerfile(struct image_work *w, const char *text)
+{
+    const char *path = image_work_path(w);
+    int error = path ? -file_write(path, bytes_str(text), 0600) : 0;
+
+    if (error)
+        image_work_fail(w, "cannot write %s: %s; set TMPDIR", path, strerror(error));
+    return error ? NULL : path;
+}
+
+static const char *read_id(struct image_work *w, const char *path)
+{
+    struct buf text = {0};
+    bool ok = file_read(&text, path, ID_MAX_BYTES) == 0 && text.len;
+    char *id = arena_str(&w->mem, buf_bytes(&text));
+
+    buf_deinit(&text);
+    id[strcspn(id, "\n")] = '\0';
+    if (!ok)
+        image_work_fail(w, "the builder has not reported an image");
+    return ok ? id : NULL;
+}
+
+/* With --platform, buildah 1.28 warns of every TARGET* argument that a Dockerfile does not use. Their defaults are
+ * right for this machine's own architecture. */
+static const char *platform_flag(const struct image_builder *b, const char *platform,
+                                 struct arena *mem)
+{
+    uint32_t count;
+    const struct bytes *own = architecture_list(&count, mem);
+
+    if (b->kind != BUILDER_DOCKER && count &&
+        strcmp(platform, arena_printf(mem, "linux/" BYTES_FMT, BYTES_ARG(*own))) == 0)
+        return arena_printf(mem, "--arch=" BYTES_FMT, BYTES_ARG(*own));
+    return arena_printf(mem, "--platform=%s", platform);
+}
+
+const char *image_builder_build(const struct image_builder *b, struct image_work *w,
+                                const struct compose_build *build, const char *platform,
+                                bool cached)
+{
+    const char **argv = arena_array(&w->mem, build->options_n + FIXED_ARGUMENTS_MAX, sizeof(*argv)),
+               **next = argv;
+    const char **variables = arena_array(&w->mem, build->options_n + 2, sizeof(*variables)),
+               **variable = variables;
+    const char *id_file = image_work_path(w);
+    const char *dockerfile =
+        build->dockerfile_inline ? write_dockerfile(w, build->dockerfile_inline) : "";
+
+    if (!id_file || !dockerfile)
+        return NULL;
+    *next++ = names[b->kind];
+    *next++ = "build";
+    if (b->kind != BUILDER_DOCKER) {
+        *next++ = "--force-rm";      /* also after a failure */
+        *next++ = "--layers";        /* the cache */
+        *next++ = "--format=docker"; /* OCI's has no HEALTHCHECK */
+    } else if (has_flag(b, "--load")) {
+        *next++ = "--load";
+    }
+    *next++ = arena_printf(&w->mem, "--iidfile=%s", id_file);
+    *next++ = platform_flag(b, platform, &w->mem);
+    *next++ = arena_printf(&w->mem, "--tag=%s", build->image);
+    if (!cached)
+        *next++ = "--no-cache";
+    if (*dockerfile)
+        *next++ = arena_printf(&w->mem, "--file=%s", dockerfile);
+    for (const struct build_option *o = build->options; o; o = o->next) {
+        *next++ = b->kind != BUILDER_DOCKER && strcmp(o->argument, "--pull") == 0 ? "--pull=always"
+                                                                                  : o->argument;
+        if (o->variable)
+            *variable++ = o->variable;
+    }
+    *next++ = "--";
+    *next = build->context;
+    *variable = b->variable;
+    if (image_work_run(
+            w, &(struct image_command){.argv = argv, .variables = variables, .shown = true}))
+        return read_id(w, id_file);
+    image_work_fail(w, "the build of %s for %s has failed: %s; see its output above",
+                    build->service, platform, buf_cstr(&w->why));
+    return NULL;
+}
+
+/* ---- its images ---- */
+
+json_t *image_builder_inspect(enum builder_kind kind, struct image_work *w, const char *image)
+{
+    struct image_command c = {
+        .argv = (const char *[]){names[kind], "inspect", "--type=image", "--", image, NULL}};
+
+    if (!image_work_run(w, &c))
+        return NULL;
+    json_t *all = json_loads(c.printed, 0, NULL), *ret = json_incref(json_array_get(all, 0));
+    const char *config = json_string_value(json_object_get(all, "Config"));
+
+    if (!ret && config) { /* buildah */
+        ret = json_loads(config, 0, NULL);
+        json_object_set(ret, "Id", json_object_get(all, "FromImageID"));
+    }
+    json_decref(all);
+    if (json_is_string(json_object_get(ret, "Id")))
+        return ret;
+    json_decref(ret);
+    image_work_fail(w, "%s: the output of `inspect` cannot be read", names[kind]);
+    return NULL;
+}
+
+/* podman and buildah neither read nor write a blob whose file the layout has. */
+static bool write_placeholders(struct image_work *w, const char *directory,
+                               const char *const *diff_ids)
+{
+    const char *blobs = arena_printf(&w->mem, "%s/blobs/sha256", directory);
+    int error = -file_make_directory(blobs, 0700);
+
+    for (; !error && *diff_ids; diff_ids++) {
+        int fd = open(arena_printf(&w->mem, "%s/%s", blobs, *diff_ids),
+                      O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+
+        error = fd < 0 || close(fd) != 0 ? errno : 0;
+    }
+    return !error ||
+           image_work_fail(w, "cannot write in %s: %s; set TMPDIR", blobs, strerror(error));
+}
+
+static bool save_from_docker(struct image_work *w, const char *id, const char *directory)
+{
+    const char *archive = image_work_path(w);
+    bool ok =
+        archive &&
+        image_work_run(
+            w, &(struct image_command){.argv = (const char *[]){"docker", "save", "--", id, NULL},
+                                       .output = archive}) &&
+        image_work_run(w, &(struct image_command){.argv = (const char *[]){"tar", "-xf", archive,
+                                                                           "--no-same-owner", "-C",
+                                                                           directory, NULL}});
+
+    if (archive)
+        unlink(archive);
+    return ok;
+}
+
+bool image_builder_export(enum builder_kind kind, struct image_work *w, const char *id,
+                          const char *directory, const char *const *skipped)
+{
+    const char *const podman[] = {
+        "podman", "save", "--quiet", "--format=oci-dir", "--uncompressed", "--output", directory,
+        "--",     id,     NULL};
+    const char *const buildah[] = {"buildah",
+                                   "push",
+                                   "--quiet",
+                                   "--disable-compression",
+                                   "--",
+                                   id,
+                                   arena_printf(&w->mem, "oci:%s:image", directory),
+                                   NULL};
+
+    if (kind == BUILDER_DOCKER)
+        return save_from_docker(w, id, directory);
+    return write_placeholders(w, directory, skipped) &&
+           image_work_run(
+               w, &(struct image_command){.argv = kind == BUILDER_PODMAN ? podman : buildah});
+}

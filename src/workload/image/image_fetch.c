@@ -1,0 +1,229 @@
+#include "workload/image/image_fetch.h"
+
+#include "core/wire/image_reference.h"
+#include "core/wire/registry_login.h"
+#include "lib/os/clock.h"
+#include "lib/os/logfmt.h"
+#include "workload/runtime/images.h"
+#include "workload/runtime/rundir.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#define AGAIN_US        (1 * KITH_SEC) /* before the second try; then twice as long each time, */
+#define AGAIN_MAX_US    (30 * KITH_SEC)
+#define REFUSED_SECONDS 600 /* one that is too large is not fetched again so soon */
+#define MEBIBYTE        (1u << 20)
+
+static char last_line[2 * TOOL_SAID_MAX];
+
+void fetch_say(const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    vsnprintf(last_line, sizeof last_line, format, args);
+    va_end(args);
+    puts(last_line);
+    fflush(stdout);
+}
+
+const char *fetch_last_line(void)
+{
+    return last_line;
+}
+
+const char *fetch_peer_error(struct fetch *f)
+{
+    return f->peer_error != NULL ? arena_printf(&f->mem, " (%s)", f->peer_error) : "";
+}
+
+int fetch_fail(const struct fetch *f, const char *verb)
+{
+    fetch_say("cannot %s %s: %s", verb, f->what, strerror(errno));
+    return FETCH_HOST;
+}
+
+int fetch_sync(const char *dir)
+{
+    int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int rc = fd < 0 || syncfs(fd) != 0;
+    if (fd >= 0)
+        close(fd);
+    return rc;
+}
+
+/* ---- what is too large ---- */
+
+bool fetch_was_refused(struct fetch *f)
+{
+    char path[PATH_MAX];
+    struct stat st;
+    if (!images_path(path, f->store, "ref-", f->reference, ".large") || stat(path, &st) != 0 ||
+        time(NULL) - st.st_mtime > REFUSED_SECONDS)
+        return false;
+    struct bytes limit = rundir_read(f->store, strrchr(path, '/') + 1, &f->mem);
+    return strtoull(arena_str(&f->mem, limit), NULL, 10) >= f->most_bytes;
+}
+
+static void remember_refusal(struct fetch *f)
+{
+    char path[PATH_MAX];
+    const char *limit = arena_printf(&f->mem, "%" PRIu64, f->most_bytes);
+    if (images_path(path, f->store, "ref-", f->reference, ".large"))
+        rundir_write(f->store, strrchr(path, '/') + 1, bytes_str(limit), /* sync= */ false);
+}
+
+int fetch_refuse(const struct fetch *f)
+{
+    fetch_say("%s is larger than the %" PRIu64 " MiB that images may have (kithd --image-size)",
+              f->what, f->most_bytes / MEBIBYTE);
+    return FETCH_WRONG;
+}
+
+int fetch_check_size(struct fetch *f, uint64_t bytes)
+{
+    if (f->most_bytes == 0 || bytes <= f->most_bytes)
+        return FETCH_DONE;
+    remember_refusal(f);
+    return fetch_refuse(f);
+}
+
+/* ---- what the programs say ---- */
+
+static void tell(void *arg, const char *line, uint64_t bytes)
+{
+    const struct fetch *f = arg;
+    if (line == NULL)
+        fetch_say("%s %s: %" PRIu64 " MiB so far", f->doing, f->what,
+                  (f->used_bytes + bytes) / MEBIBYTE);
+    else if (strstr(line, "Too many requests") != NULL) /* skopeo waits as long as it is asked to */
+        fetch_say("waiting for %s: the registry reports too many requests", f->what);
+}
+
+/* What another try, or another host, may not meet. All else is said of what is fetched. */
+static bool is_passing(const struct tool *t)
+{
+    static const char *const signs[] = {"oo many requests",
+                                        "toomanyrequests",
+                                        "connection refused",
+                                        "connection reset",
+                                        "no such host",
+                                        "i/o timeout",
+                                        "Client.Timeout",
+                                        "unexpected EOF",
+                                        ": EOF",
+                                        "HTTP status: 5",
+                                        "server misbehaving",
+                                        "TLS handshake",
+                                        "no route to host",
+                                        "unreachable",
+                                        "Temporary failure",
+                                        "context deadline",
+                                        "status code from registry 5"};
+    for (size_t i = 0; i < sizeof signs / sizeof *signs; i++)
+        if (strstr(t->said, signs[i]) != NULL)
+            return true;
+    return t->status == FETCH_LATER;
+}
+
+/* The program may have deleted its partial files, so that the disk no longer looks full. */
+static enum tool_end run(struct tool *t)
+{
+    enum tool_end end = tool_run(t);
+    return end == TOOL_FAILED && strstr(t->said, "no space left") != NULL ? TOOL_TIGHT : end;
+}
+
+/* Says what went wrong, but for TOOL_DONE. */
+static int judge(struct fetch *f, struct tool *t, enum tool_end end)
+{
+    switch (end) {
+    case TOOL_DONE:
+        return FETCH_DONE;
+    case TOOL_MISSING:
+        fetch_say("this host cannot %s: it has no %s", f->able, t->argv[0]);
+        return FETCH_HOST;
+    case TOOL_LARGE:
+        remember_refusal(f);
+        return fetch_refuse(f);
+    case TOOL_TIGHT:
+        fetch_say("this host has no disk space for %s", f->what);
+        return FETCH_HOST;
+    case TOOL_STILL:
+        fetch_say("fetching %s made no progress for %d s", f->what,
+                  (int)(FETCH_TIMEOUT_US / KITH_SEC));
+        return FETCH_HOST;
+    case TOOL_FAILED:
+        break;
+    }
+    if (strstr(t->said, "no image found in") != NULL) { /* an image index or a manifest list */
+        fetch_say("%s has no variant for this host's CPU architecture", f->what);
+        return FETCH_HOST;
+    }
+    const char *message = logfmt_message(t->said);
+    /* The advice comes first, because an instance's status has no room for the end of a long message. */
+    fetch_say("cannot fetch %s%s%s: %s", f->what,
+              registry_login_advice(message, image_reference_plain(f->reference), &f->mem),
+              fetch_peer_error(f), message);
+    return is_passing(t) || t->status == FETCH_ELSEWHERE ? FETCH_HOST : FETCH_WRONG;
+}
+
+/* ---- steps ---- */
+
+int fetch_step(struct fetch *f, const char *doing, struct tool *t)
+{
+    f->doing = doing;
+    t->most_bytes = f->most_bytes - f->used_bytes;
+    if (f->most_bytes > 0 && t->most_bytes == 0)
+        t->most_bytes = 1; /* 0 would lift the limit */
+    t->tell = tell;
+    t->arg = f;
+    fetch_say("%s %s", doing, f->what);
+    return judge(f, t, run(t));
+}
+
+int fetch_patiently(struct fetch *f, struct tool *t)
+{
+    kith_time wait_us = AGAIN_US, until_us = clock_now_us() + FETCH_TIMEOUT_US;
+    f->doing = "fetching";
+    t->most_bytes = f->most_bytes;
+    t->still_us = FETCH_TIMEOUT_US;
+    t->tell = tell;
+    t->arg = f;
+    fetch_say("fetching %s", f->what);
+    for (;;) {
+        uint64_t before = t->bytes;
+        enum tool_end end = run(t);
+        if (t->bytes > before)
+            until_us = clock_now_us() + FETCH_TIMEOUT_US;
+        if (end != TOOL_FAILED || !is_passing(t) || clock_now_us() + wait_us > until_us)
+            return judge(f, t, end);
+        fetch_say("waiting for %s%s: %s; retrying in %d s", f->what, fetch_peer_error(f),
+                  logfmt_message(t->said), (int)(wait_us / KITH_SEC));
+        usleep((useconds_t)wait_us);
+        wait_us = kith_time_min(2 * wait_us, AGAIN_MAX_US);
+        int rc = f->other_source != NULL ? f->other_source(f) : FETCH_LATER;
+        if (rc != FETCH_LATER)
+            return rc;
+    }
+}
+
+static void ignore(void *arg, const char *line, uint64_t bytes)
+{
+    (void)arg;
+    (void)line;
+    (void)bytes;
+}
+
+void fetch_remove(const char *path)
+{
+    const char *const argv[] = {"rm", "-rf", "--one-file-system", "--", path, NULL};
+    tool_run(&(struct tool){.argv = argv, .tell = ignore});
+}

@@ -1,0 +1,281 @@
+#include "workload/image/image_inspect.h"
+
+#include "core/wire/codec.h"
+#include "core/wire/registry_login.h"
+#include "lib/base/ipaddr.h"
+#include "lib/os/logfmt.h"
+#include "lib/os/spawn.h"
+
+#include <errno.h>
+#include <jansson.h>
+#include <sodium.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define PARALLEL         8
+#define OUTPUT_MAX_BYTES (8 << 20)
+
+/* One run of skopeo. Its output goes into memory files, so that nobody has to read while it runs. */
+struct inspection {
+    struct image_facts *image;
+    unsigned timeout_s;
+    bool needs_config, reads_config;
+    pid_t pid;
+    int out, err;
+    const char *failure;
+};
+
+/* skopeo refuses NAME:TAG@DIGEST. As for Docker, the digest counts. */
+static const char *source_of(const struct image_facts *image, struct arena *mem)
+{
+    char *name = arena_str(mem, image->reference), *at = strchr(name, '@');
+    const char *digest = at ? arena_str(mem, bytes_str(at + 1)) : arena_str(mem, image->digest);
+
+    if (strncmp(name, "oci:", 4) == 0)
+        return name;
+    if (!*digest)
+        return arena_printf(mem, "docker://%s", name);
+    if (at)
+        *at = '\0';
+    char *tag = strrchr(name, ':');
+
+    if (tag && !strchr(tag, '/'))
+        *tag = '\0';
+    return arena_printf(mem, "docker://%s@%s", name, digest);
+}
+
+/* As in Docker, a registry on loopback needs no certificate. */
+static bool is_loopback(struct bytes reference, struct arena *mem)
+{
+    char *host = arena_str(mem, reference);
+
+    if (!strchr(host, '/'))
+        return false;
+    host[strcspn(host, ":/")] = '\0';
+    return ipaddr_is_localhost(bytes_str(host));
+}
+
+static void start(struct inspection *x, bool config, struct arena *mem)
+{
+    const struct image_facts *image = x->image;
+    const char *platform = image->platforms_n ? arena_str(mem, image->platforms[0]) : NULL;
+    const char *argv[12] = {"skopeo", arena_printf(mem, "--command-timeout=%us", x->timeout_s),
+                            "--override-os=linux"};
+    size_t n = 3;
+
+    if (platform) /* this machine's own architecture may not be among them */
+        argv[n++] = arena_printf(mem, "--override-arch=%s", strchr(platform, '/') + 1);
+    argv[n++] = "inspect";
+    argv[n++] = "--raw";
+    if (config)
+        argv[n++] = "--config";
+    if (is_loopback(image->reference, mem))
+        argv[n++] = "--tls-verify=false";
+    argv[n] = source_of(image, mem);
+    x->out = memfd_create("skopeo-out", MFD_CLOEXEC);
+    x->err = memfd_create("skopeo-err", MFD_CLOEXEC);
+    struct spawn_plan plan = {.argv = argv, .fds = {SPAWN_NULL, x->out, x->err}, .fds_n = 3};
+    int error = x->out < 0 || x->err < 0 ? errno : spawn_start(&x->pid, &plan);
+
+    if (error)
+        x->failure = error == ENOENT ? "skopeo is not installed on this machine: install it"
+                                     : arena_printf(mem, "cannot run skopeo: %s", strerror(error));
+}
+
+static struct bytes take_output(int fd, struct arena *mem)
+{
+    struct stat st;
+
+    if (fd < 0)
+        return (struct bytes){0};
+    size_t size = fstat(fd, &st) == 0 && st.st_size <= OUTPUT_MAX_BYTES ? (size_t)st.st_size : 0;
+    char *data = arena_alloc(mem, size + 1);
+    ssize_t got = size ? pread(fd, data, size, 0) : 0;
+
+    close(fd);
+    return bytes_of(data, got > 0 ? (size_t)got : 0);
+}
+
+/* skopeo reports MANIFEST_UNKNOWN of the distribution specification as an error in parsing the name. */
+static const char *failure_of(char *said)
+{
+    const char *message = logfmt_message(said);
+
+    return strstr(message, "manifest unknown")
+               ? "the registry does not have this tag or digest (manifest unknown); check the spelling, or push the image"
+               : message;
+}
+
+/* Returns what skopeo printed, and in *ret_json its parse, which is NULL after a failure. */
+static struct bytes finish(struct inspection *x, json_t **ret_json, struct arena *mem)
+{
+    int status = -1;
+
+    while (!x->failure && waitpid(x->pid, &status, 0) < 0 && errno == EINTR)
+        continue;
+    struct bytes out = take_output(x->out, mem);
+    char *said = arena_str(mem, take_output(x->err, mem));
+
+    *ret_json = status ? NULL : json_loadb((const char *)out.data, out.len, 0, NULL);
+    if (!*ret_json && !x->failure)
+        x->failure = status ? failure_of(said) : "its manifest or configuration is not JSON";
+    return out;
+}
+
+static struct bytes text_of(const json_t *value, struct arena *mem)
+{
+    return arena_bytes(mem, bytes_str(json_is_string(value) ? json_string_value(value) : ""));
+}
+
+static void add_platform(struct image_facts *image, struct bytes *all, const json_t *platform,
+                         struct arena *mem)
+{
+    struct bytes architecture = text_of(json_object_get(platform, "architecture"), mem);
+
+    if (architecture.len &&
+        bytes_equal_str(text_of(json_object_get(platform, "os"), mem), "linux") &&
+        image->platforms_n < IMAGE_FACTS_PLATFORMS_MAX_ITEMS)
+        all[image->platforms_n++] =
+            bytes_str(arena_printf(mem, "linux/" BYTES_FMT, BYTES_ARG(architecture)));
+    image->platforms = all;
+}
+
+static void read_manifest(struct image_facts *image, struct bytes raw, const json_t *manifest,
+                          struct arena *mem)
+{
+    struct bytes *platforms = arena_array(mem, IMAGE_FACTS_PLATFORMS_MAX_ITEMS, sizeof(*platforms));
+    const json_t *entries = json_object_get(manifest, "manifests");
+    uint8_t sum[crypto_hash_sha256_BYTES];
+    char hex[2 * sizeof(sum) + 1];
+
+    crypto_hash_sha256(sum, raw.data, raw.len);
+    image->digest = bytes_str(
+        arena_printf(mem, "sha256:%s", sodium_bin2hex(hex, sizeof(hex), sum, sizeof(sum))));
+    for (size_t i = 0; i < json_array_size(entries); i++)
+        add_platform(image, platforms, json_object_get(json_array_get(entries, i), "platform"),
+                     mem);
+}
+
+/* The items of an array, or the keys of an object. */
+static const struct bytes *texts_of(json_t *all, uint32_t *ret_n, struct arena *mem)
+{
+    struct bytes *texts =
+        arena_array(mem, json_array_size(all) + json_object_size(all), sizeof(*texts));
+
+    for (*ret_n = 0; *ret_n < json_array_size(all); ++*ret_n)
+        texts[*ret_n] = text_of(json_array_get(all, *ret_n), mem);
+    for (void *at = json_object_iter(all); at; at = json_object_iter_next(all, at))
+        texts[(*ret_n)++] = arena_bytes(mem, bytes_str(json_object_iter_key(at)));
+    return texts;
+}
+
+static uint32_t number_of(const json_t *object, const char *key, json_int_t unit)
+{
+    json_int_t value = json_integer_value(json_object_get(object, key)) / unit;
+
+    return value < 0 ? 0 : value > INT32_MAX ? INT32_MAX : (uint32_t)value;
+}
+
+static void read_config(struct image_facts *image, const json_t *whole, struct arena *mem)
+{
+    const json_t *config = json_object_get(whole, "config");
+    const json_t *health = json_object_get(config, "Healthcheck");
+
+    if (!image->platforms_n)
+        add_platform(image, arena_alloc(mem, sizeof(struct bytes)), whole, mem);
+    image->stop_signal = text_of(json_object_get(config, "StopSignal"), mem);
+    image->volumes = texts_of(json_object_get(config, "Volumes"), &image->volumes_n, mem);
+    image->ports = texts_of(json_object_get(config, "ExposedPorts"), &image->ports_n, mem);
+    if (image->ports_n > IMAGE_FACTS_PORTS_MAX_ITEMS) /* they only give names to ports */
+        image->ports_n = IMAGE_FACTS_PORTS_MAX_ITEMS;
+    image->test = texts_of(json_object_get(health, "Test"), &image->test_n, mem);
+    image->interval_ms = number_of(health, "Interval", 1000000);
+    image->timeout_ms = number_of(health, "Timeout", 1000000);
+    image->start_period_ms = number_of(health, "StartPeriod", 1000000);
+    image->start_interval_ms = number_of(health, "StartInterval", 1000000);
+    image->retries = number_of(health, "Retries", 1);
+}
+
+bool image_inspect_config(struct image_facts *image, struct bytes config, struct arena *mem)
+{
+    json_t *whole = json_loadb((const char *)config.data, config.len, 0, NULL);
+    bool ok = whole != NULL;
+
+    read_config(image, whole, mem);
+    json_decref(whole);
+    return ok;
+}
+
+/* The manifests of all, then the configurations by the digests that those gave. */
+static void inspect_group(struct inspection *group, size_t n, struct arena *mem, struct buf *why)
+{
+    struct wire_error err;
+    json_t *json;
+
+    for (size_t i = 0; i < n; i++)
+        start(&group[i], /* config= */ false, mem);
+    for (size_t i = 0; i < n; i++) {
+        struct bytes raw = finish(&group[i], &json, mem);
+
+        if (json)
+            read_manifest(group[i].image, raw, json, mem);
+        /* Without an index, only the configuration has the architecture. */
+        group[i].reads_config = json && (group[i].needs_config || !group[i].image->platforms_n);
+        if (group[i].reads_config)
+            start(&group[i], /* config= */ true, mem);
+        json_decref(json);
+    }
+    for (size_t i = 0; i < n; i++) {
+        struct inspection *x = &group[i];
+
+        if (x->reads_config) {
+            (void)finish(x, &json, mem);
+            read_config(x->image, json, mem);
+            json_decref(json);
+            if (!x->needs_config) /* the digest alone still keeps all replicas on one image */
+                x->failure = NULL;
+        }
+        if (!x->failure && wire_check(&image_facts_struct, x->image, &err))
+            x->failure = arena_printf(mem, "%s %s", err.field, err.why);
+        if (!x->failure)
+            continue;
+        x->image->digest = (struct bytes){0};
+        buf_printf(why, "cannot read the image " BYTES_FMT ": %.*s%s\n",
+                   BYTES_ARG(x->image->reference), (int)strcspn(x->failure, "\n"), x->failure,
+                   registry_login_advice(x->failure, x->image->reference, mem));
+    }
+}
+
+static bool inspect_all(struct image_facts *images, uint32_t count, unsigned timeout_s,
+                        bool with_config, struct arena *mem, struct buf *why)
+{
+    size_t before = why->len;
+
+    for (uint32_t next = 0; next < count;) {
+        struct inspection group[PARALLEL];
+        size_t n = 0;
+
+        for (; next < count && n < PARALLEL; next++) {
+            if (!images[next].digest.len)
+                group[n++] = (struct inspection){
+                    .image = &images[next], .timeout_s = timeout_s, .needs_config = with_config};
+        }
+        inspect_group(group, n, mem, why);
+    }
+    return why->len == before;
+}
+
+bool image_inspect(struct image_facts *images, uint32_t count, unsigned timeout_s,
+                   struct arena *mem, struct buf *why)
+{
+    return inspect_all(images, count, timeout_s, /* with_config= */ true, mem, why);
+}
+
+bool image_inspect_digests(struct image_facts *images, uint32_t count, unsigned timeout_s,
+                           struct arena *mem, struct buf *why)
+{
+    return inspect_all(images, count, timeout_s, /* with_config= */ false, mem, why);
+}

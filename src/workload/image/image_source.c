@@ -1,0 +1,110 @@
+#include "workload/image/image_source.h"
+
+#include "core/wire/image_reference.h"
+#include "lib/base/ipaddr.h"
+#include "workload/image/image_accept.h"
+#include "workload/image/image_inspect.h"
+#include "workload/image/image_peers.h"
+
+#include <string.h>
+#include <unistd.h>
+
+#define LAYOUT_TIMEOUT_S 60
+#define CATALOG_TRIES    30 /* an instance may start before the daemon has written the catalog */
+#define CATALOG_PAUSE_US (100 * KITH_MS)
+
+/* As in Docker, a registry on loopback needs no certificate. */
+static bool is_of_loopback(const char *reference)
+{
+    return strchr(reference, '/') != NULL &&
+           ipaddr_is_localhost(bytes_of(reference, strcspn(reference, ":/")));
+}
+
+/* skopeo refuses NAME:TAG@DIGEST. As for Docker, the digest counts. */
+static const char *registry_source(const char *reference, struct arena *mem)
+{
+    const char *at = strchr(reference, '@');
+    const char *tag = at != NULL ? memrchr(reference, ':', (size_t)(at - reference)) : NULL;
+    if (tag == NULL || memchr(tag, '/', (size_t)(at - tag)) != NULL)
+        return arena_printf(mem, "docker://%s", reference);
+    return arena_printf(mem, "docker://%.*s%s", (int)(tag - reference), reference, at);
+}
+
+static int run_skopeo(struct fetch *f)
+{
+    const char *name = arena_str(&f->mem, image_reference_plain(f->reference));
+    /* --src-tls-verify=true is the default, but as a flag it would override registries.conf. */
+    const char *const argv[] = {"skopeo",
+                                "--debug", /* else it does not say that it waits for the registry */
+                                "copy",
+                                "--quiet",
+                                "--dest-oci-accept-uncompressed-layers",
+                                image_reference_is_layout(f->reference)
+                                    ? arena_str(&f->mem, image_reference_name(f->reference))
+                                    : registry_source(name, &f->mem),
+                                arena_printf(&f->mem, "oci:%s:image", f->layout),
+                                is_of_loopback(name) ? "--src-tls-verify=false" : NULL,
+                                NULL};
+    return fetch_patiently(f, &(struct tool){.argv = argv, .folder = f->fresh});
+}
+
+/* skopeo cannot select an image of a layout by its digest. */
+bool image_source_is_local(struct fetch *f)
+{
+    struct bytes digest = image_reference_digest(f->reference);
+    struct image_facts facts = {.reference = image_reference_name(f->reference)};
+    struct buf why = {0};
+    bool is = digest.len > 0 && image_reference_is_layout(f->reference) &&
+              image_inspect_digests(&facts, 1, LAYOUT_TIMEOUT_S, &f->mem, &why) &&
+              bytes_equal(facts.digest, digest);
+    buf_deinit(&why);
+    return is;
+}
+
+static int from_hosts_alone(struct fetch *f, const char *otherwise)
+{
+    struct arena mem = {0};
+    for (int tries = 0;
+         tries < CATALOG_TRIES && image_catalog_file_find(f->store, f->reference, &mem) == NULL;
+         tries++) {
+        arena_reset(&mem);
+        usleep(CATALOG_PAUSE_US);
+    }
+    arena_deinit(&mem);
+    int rc = image_peers_fetch(f);
+    if (rc != FETCH_LATER)
+        return rc;
+    fetch_say("cannot fetch %s: %sno other host has sent it%s", f->what, otherwise,
+              fetch_peer_error(f));
+    return FETCH_HOST;
+}
+
+static int from_layout(struct fetch *f)
+{
+    if (!image_source_is_local(f))
+        return from_hosts_alone(f,
+                                "the layout on this host is missing or has another digest, and ");
+    int rc = run_skopeo(f);
+    if (rc != FETCH_DONE || image_source_is_local(f))
+        return rc;
+    fetch_say("the layout of %s was rebuilt while it was read", f->what);
+    return FETCH_HOST;
+}
+
+int image_source_download(struct fetch *f)
+{
+    if (f->push != NULL)
+        return image_accept_write_layout(f);
+    if (image_reference_is_pushed(f->reference))
+        return from_hosts_alone(
+            f, "it has no registry (if it is lost, push or deploy it again), and ");
+    if (image_reference_digest(f->reference).len == 0)
+        return run_skopeo(f);
+    if (image_reference_is_layout(f->reference))
+        return from_layout(f);
+    if (f->without_registry)
+        return from_hosts_alone(f, "");
+    int rc = image_peers_fetch(f);
+    f->other_source = image_peers_fetch;
+    return rc == FETCH_LATER ? run_skopeo(f) : rc;
+}

@@ -1,0 +1,20 @@
+#ifndef KITH_IMAGE_IMAGE_SOURCE_H
+#define KITH_IMAGE_IMAGE_SOURCE_H
+/*
+ * Chooses where an image is downloaded from.
+ *
+ *   a pinned image of a registry   the hosts that have it, then the registry; both again while that is unreachable
+ *   a pinned image of a layout     this host's layout if that has the digest, else other hosts
+ *   a pushed image                 the client that is pushing it, else other hosts
+ *   any other                      its registry or layout
+ */
+#include "workload/image/image_fetch.h"
+
+/* Fills f->layout, after image_blobs_offer(). Returns as fetch_step(). */
+int image_source_download(struct fetch *f);
+
+/* Whether f->reference is pinned and names a layout that has this image on this host. Then its download asks no other
+ * host, so two hosts never wait for each other. */
+bool image_source_is_local(struct fetch *f);
+
+#endif

@@ -1,0 +1,240 @@
+#include "workload/image/image_store.h"
+
+#include "core/wire/image_reference.h"
+#include "lib/base/url.h"
+#include "workload/image/image_artifact.h"
+#include "workload/image/image_blobs.h"
+#include "workload/image/image_json.h"
+#include "workload/image/image_layers.h"
+#include "workload/image/image_peers.h"
+#include "workload/image/image_source.h"
+#include "workload/image/image_sweep.h"
+#include "workload/runtime/architecture.h"
+#include "workload/runtime/images.h"
+#include "workload/runtime/rundir.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#define KEPT_SECONDS (7 * 24 * 3600) /* an image that nobody has used for so long is removed */
+#define PULL_TRIES   3 /* when a blob of the store turns out to be corrupt, or has just been swept */
+
+enum { FETCH_PRESENT = FETCH_HOST + 1 }; /* the store has it under another reference */
+
+int image_store_write_seccomp(const char *store, uint64_t capabilities)
+{
+    char name[IMAGES_SECCOMP_NAME_MAX];
+    struct buf text = {0}, why = {0};
+    images_seccomp_name(name, capabilities);
+    /* Containers that start together would share the temporary file. */
+    int lock = open(store, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int rc = lock < 0 || flock(lock, LOCK_EX) != 0 ||
+             image_json_seccomp(&text, IMAGES_SECCOMP_PROFILE, capabilities, &why) != 0 ||
+             rundir_write(store, name, buf_bytes(&text), /* sync= */ true) != 0;
+    if (rc != 0)
+        fetch_say("cannot make a seccomp filter from %s: %s", IMAGES_SECCOMP_PROFILE,
+                  why.len > 0 ? buf_cstr(&why) : strerror(errno));
+    if (lock >= 0)
+        close(lock);
+    buf_deinit(&text);
+    buf_deinit(&why);
+    return rc == 0 ? FETCH_DONE : FETCH_HOST;
+}
+
+/* A sweep that reads the store during the rename could miss the image's links to its layers. */
+static int rename_image(const struct fetch *f, const char *to)
+{
+    int lock = image_layers_lock(f->store);
+    if (lock < 0 && errno != ENOENT)
+        return 1;
+    int rc = rename(f->fresh, to) != 0 && errno != ENOTEMPTY && errno != EEXIST;
+    if (lock >= 0)
+        close(lock);
+    return rc;
+}
+
+/* What was unpacked becomes DIGEST, unless another reference has brought that meanwhile. Only an artifact is open to
+ * other users: an image has set-user-id programs. */
+static int settle(struct fetch *f, const struct image_config *config, const char *digest,
+                  bool boxed)
+{
+    char to[PATH_MAX];
+    struct buf text = {0};
+    image_config_encode(&text, config);
+    int rc = !rundir_path(to, f->store, digest, NULL) ||
+             rundir_write(f->fresh, "config", buf_bytes(&text), /* sync= */ false) != 0 ||
+             (!boxed && chmod(f->fresh, 0755) != 0) || fetch_sync(f->fresh) != 0 ||
+             rename_image(f, to) != 0 || images_name(f->store, f->reference, digest) != 0;
+    if (rc != 0)
+        fetch_say("cannot keep %s: %s", f->what, strerror(errno));
+    fetch_remove(f->fresh);
+    buf_deinit(&text);
+    return rc == 0 ? FETCH_DONE : FETCH_HOST;
+}
+
+/* By another reference. It counts as used, so that the sweep after this fetch keeps it. */
+static bool is_there(const struct fetch *f, const char *digest)
+{
+    char path[PATH_MAX];
+    return rundir_path(path, f->store, digest, "config") && utimensat(AT_FDCWD, path, NULL, 0) == 0;
+}
+
+static int read_manifest(struct fetch *f, struct image_manifest *ret)
+{
+    struct buf why = {0};
+    int rc = image_json_manifest(ret, f->layout, &f->mem, &why) == 0 ? FETCH_DONE : FETCH_WRONG;
+    if (rc != FETCH_DONE) {
+        fetch_say("no %s: %s", f->what, buf_cstr(&why));
+    } else if (!architecture_runs_here(ret->architecture)) {
+        fetch_say("%s is built for %s, which is not this host's CPU architecture", f->what,
+                  ret->architecture);
+        rc = FETCH_HOST;
+    }
+    buf_deinit(&why);
+    return rc;
+}
+
+/* *ret_again: it failed for a blob that another download will replace. */
+static int pull(struct fetch *f, struct image_config *config, char digest[IMAGES_DIGEST_MAX],
+                bool *ret_again)
+{
+    struct image_manifest image;
+    uint64_t packed_bytes;
+    *ret_again = false;
+    int rc = image_blobs_offer(f);
+    if (rc == FETCH_DONE)
+        rc = image_source_download(f);
+    if (rc == FETCH_DONE)
+        rc = read_manifest(f, &image);
+    if (rc != FETCH_DONE)
+        return rc;
+    *config = image.config;
+    snprintf(digest, IMAGES_DIGEST_MAX, "sha256-%s", image.digest);
+    if (is_there(f, digest))
+        return FETCH_PRESENT;
+    if (image_blobs_adopt(f, &image, &packed_bytes) != 0) {
+        *ret_again = errno == ENOENT;
+        return fetch_fail(f, "store the layers of");
+    }
+    rc = fetch_check_size(f, packed_bytes);
+    if (rc == FETCH_DONE)
+        rc = image_layers_unpack(f, &image);
+    *ret_again = rc != FETCH_DONE && image_blobs_drop_corrupt(f, &image);
+    return *ret_again ? FETCH_HOST : rc;
+}
+
+/* Into f->fresh, or it turns out to be there. */
+static int fill(struct fetch *f, struct image_config *config, char digest[IMAGES_DIGEST_MAX],
+                bool boxed)
+{
+    int rc = FETCH_PRESENT;
+    bool again = boxed;
+    if (!boxed && !is_there(f, digest)) {
+        rc = artifact_bring(f);
+        if (rc == FETCH_DONE)
+            fetch_remove(f->layout);
+    }
+    for (int tries = 0; again && tries < PULL_TRIES; tries++)
+        rc = pull(f, config, digest, &again);
+    return rc;
+}
+
+static bool is_nearly_full(const char *folder)
+{
+    struct statvfs disk;
+    return statvfs(folder, &disk) == 0 && disk.f_bavail < disk.f_blocks / 10;
+}
+
+static int bring(struct fetch *f)
+{
+    struct image_config config = {0};
+    char digest[IMAGES_DIGEST_MAX];
+    bool boxed = !images_artifact(f->reference, digest);
+    if (!images_path(f->fresh, f->store, "new-", f->reference, "")) {
+        fetch_say("the data directory's path is too long");
+        return FETCH_HOST;
+    }
+    snprintf(f->layout, sizeof f->layout, "%s/layout", f->fresh);
+    snprintf(f->root, sizeof f->root, "%s/root", f->fresh);
+    if (!rundir_make(f->fresh, 0700))
+        return fetch_fail(f, "store");
+    fetch_remove(f->root);
+    int rc = fill(f, &config, digest, boxed);
+    if (rc == FETCH_PRESENT) {
+        rc = images_name(f->store, f->reference, digest) == 0 ? FETCH_DONE : fetch_fail(f, "store");
+        fetch_remove(f->fresh);
+    } else if (rc == FETCH_DONE) {
+        rc = settle(f, &config, digest, boxed);
+    } else { /* what was downloaded is kept for the next try, where that makes sense */
+        bool useless = rc == FETCH_WRONG || f->push != NULL || is_nearly_full(f->store);
+        fetch_remove(useless ? f->fresh : f->root);
+    }
+    return rc;
+}
+
+int image_store_fetch(struct fetch *f)
+{
+    char path[PATH_MAX];
+    struct image found;
+    if (!rundir_make(f->store, 0711)) {
+        fetch_say("cannot create %s: %s", f->store, strerror(errno));
+        return FETCH_HOST;
+    }
+    if (!images_path(path, f->store, "ref-", f->reference, ".lock")) {
+        fetch_say("the data directory's path is too long");
+        return FETCH_HOST;
+    }
+    int lock = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+    if (lock < 0) {
+        fetch_say("cannot write %s: %s", path, strerror(errno));
+        return FETCH_HOST;
+    }
+    if (flock(lock, LOCK_EX | LOCK_NB) != 0) {
+        fetch_say("waits for %s, which is being fetched", f->what);
+        while (flock(lock, LOCK_EX) != 0 && errno == EINTR)
+            ;
+    }
+    int rc = FETCH_DONE;
+    if (f->push != NULL || !images_find(&found, f->store, f->reference, &f->mem)) {
+        rc = fetch_was_refused(f) ? fetch_refuse(f) : bring(f);
+        (void)image_sweep(f->store, KEPT_SECONDS);
+    }
+    close(lock);
+    return rc;
+}
+
+/* An image of a layout is imported on demand, because no instance may ever run on the only host that has it. */
+int image_store_serve(struct fetch *f, int from_fd, int to_fd)
+{
+    struct image found;
+    int rc = FETCH_DONE;
+    if (images_find(&found, f->store, f->reference, &f->mem))
+        close(found.lock_fd);
+    else if (image_source_is_local(f))
+        rc = image_store_fetch(f);
+    return rc == FETCH_DONE ? image_peers_send(f, from_fd, to_fd) : rc;
+}
+
+void image_store_prepare(struct fetch *f, const char *store, const char *reference,
+                         uint64_t most_bytes)
+{
+    *f =
+        (struct fetch){.store = store, .reference = bytes_str(reference), .most_bytes = most_bytes};
+    char digest[IMAGES_DIGEST_MAX];
+    bool artifact = images_artifact(f->reference, digest);
+    struct bytes plain = image_reference_plain(f->reference), pin = image_reference_digest(plain);
+    /* A whole digest would take the room of the reason in the instance's status. */
+    int shown = (int)(pin.len > 0 ? plain.len - IMAGES_SUM_DIGITS + 12 : plain.len);
+    struct bytes url =
+        url_redact(bytes_str(artifact ? strchr(strchr(reference, ':') + 1, ':') + 1 : ""), &f->mem);
+    f->what = artifact ? arena_printf(&f->mem, "artifact " BYTES_FMT, BYTES_ARG(url))
+                       : arena_printf(&f->mem, "image %.*s", shown, arena_str(&f->mem, plain));
+    f->able = artifact ? "unpack it" : "run containers";
+}

@@ -1,0 +1,189 @@
+#include "workload/image/image_sweep.h"
+
+#include "workload/image/image_blobs.h"
+#include "workload/image/image_layers.h"
+#include "workload/image/image_peers.h"
+#include "workload/runtime/rundir.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define TRASH "old-"
+
+struct sweep {
+    const char *store;
+    time_t unused_since;
+    struct arena mem;
+};
+
+static bool starts(const char *name, const char *prefix)
+{
+    return strncmp(name, prefix, strlen(prefix)) == 0;
+}
+
+static const char *path_of(struct sweep *s, const char *name)
+{
+    return arena_printf(&s->mem, "%s/%s", s->store, name);
+}
+
+/* A rename comes first, so that a kill never leaves half a directory under a valid name. The inode number keeps the
+ * name apart from what an interrupted or concurrent sweep is removing. */
+static bool discard(struct sweep *s, const char *path)
+{
+    struct stat st;
+    return lstat(path, &st) == 0 && rename(path, arena_printf(&s->mem, "%s/" TRASH "%ju", s->store,
+                                                              (uintmax_t)st.st_ino)) == 0;
+}
+
+static void empty_trash(struct sweep *s)
+{
+    DIR *d = opendir(s->store);
+    if (d == NULL)
+        return;
+    for (struct dirent *e; (e = readdir(d)) != NULL;) {
+        if (!starts(e->d_name, TRASH))
+            continue;
+        /* After a power loss the rename must not be undone. A full disk may fail this, and must still be freed. */
+        (void)fsync(dirfd(d));
+        fetch_remove(path_of(s, e->d_name));
+    }
+    closedir(d);
+}
+
+/* ---- images ---- */
+
+/* Discards `dir` if nobody holds `lock_path` and `dated` is old enough. */
+static bool discard_unused(struct sweep *s, const char *dir, const char *lock_path,
+                           const char *dated)
+{
+    struct stat st, held, named;
+    if (stat(dated, &st) != 0 || st.st_mtime > s->unused_since)
+        return false;
+    int fd = open(lock_path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return false;
+    bool discarded = flock(fd, LOCK_EX | LOCK_NB) == 0 && fstat(fd, &held) == 0 &&
+                     stat(lock_path, &named) == 0 && held.st_ino == named.st_ino && discard(s, dir);
+    close(fd);
+    return discarded;
+}
+
+/* Lists the directories of the images that services name, each followed by a line end. False: they are not known. */
+static bool list_named(struct sweep *s, struct buf *ret)
+{
+    struct image_catalog catalog;
+    bool known = image_catalog_file_read(&catalog, s->store, &s->mem);
+    for (uint32_t i = 0; i < catalog.images_n; i++)
+        buf_printf(ret, BYTES_FMT "\n",
+                   BYTES_ARG(images_directory(s->store, catalog.images[i].reference, &s->mem)));
+    return known;
+}
+
+/* kith-run locks the configuration of the image that it runs, and each start sets that file's time. */
+static unsigned discard_images(struct sweep *s)
+{
+    unsigned images = 0;
+    DIR *d = opendir(s->store);
+    if (d == NULL)
+        return 0;
+    struct buf named = {0};
+    bool known = list_named(s, &named);
+    for (struct dirent *e; (e = readdir(d)) != NULL;) {
+        const char *dir = path_of(s, e->d_name);
+        if (starts(e->d_name, "sha256-")) {
+            const char *config = arena_printf(&s->mem, "%s/config", dir);
+            if (known && strstr(buf_cstr(&named), arena_printf(&s->mem, "%s\n", e->d_name)) == NULL)
+                images += discard_unused(s, dir, config, config);
+        } else if (starts(e->d_name, "new-")) {
+            const char *key = e->d_name + strlen("new-");
+            discard_unused(s, dir, arena_printf(&s->mem, "%s/ref-%s.lock", s->store, key), dir);
+        }
+    }
+    closedir(d);
+    buf_deinit(&named);
+    return images;
+}
+
+/* ---- layers ---- */
+
+/* Appends the chain IDs that an image links to. False: they could not be read. */
+static bool read_links(struct sweep *s, const char *image, struct buf *ids)
+{
+    size_t prefix = strlen(IMAGES_LINK_PREFIX);
+    for (unsigned i = 0;; i++) {
+        char target[PATH_MAX];
+        ssize_t len =
+            readlink(arena_printf(&s->mem, "%s/%s/" IMAGES_LINKS "/%u", s->store, image, i), target,
+                     sizeof target);
+        if (len < 0)
+            return errno == ENOENT;
+        if ((size_t)len < prefix + IMAGES_SUM_DIGITS)
+            return false;
+        buf_append(ids, target + prefix, IMAGES_SUM_DIGITS);
+    }
+}
+
+static bool read_all_links(struct sweep *s, struct buf *ids)
+{
+    DIR *d = opendir(s->store);
+    if (d == NULL)
+        return false;
+    bool ok = true;
+    while (ok) {
+        errno = 0;
+        const struct dirent *e = readdir(d);
+        if (e == NULL) {
+            ok = errno == 0;
+            break;
+        }
+        if (starts(e->d_name, "sha256-") || starts(e->d_name, "new-"))
+            ok = read_links(s, e->d_name, ids);
+    }
+    closedir(d);
+    return ok;
+}
+
+static int compare_ids(const void *a, const void *b)
+{
+    return memcmp(a, b, IMAGES_SUM_DIGITS);
+}
+
+static void discard_layers(struct sweep *s)
+{
+    struct buf ids = {0};
+    int lock = image_layers_lock(s->store);
+    if (lock < 0)
+        return;
+    DIR *d = read_all_links(s, &ids) ? opendir(path_of(s, IMAGES_LAYERS)) : NULL;
+    size_t n = ids.len / IMAGES_SUM_DIGITS;
+    if (n > 0)
+        qsort(ids.data, n, IMAGES_SUM_DIGITS, compare_ids);
+    for (struct dirent *e; d != NULL && (e = readdir(d)) != NULL;)
+        if (strlen(e->d_name) == IMAGES_SUM_DIGITS &&
+            (n == 0 || bsearch(e->d_name, ids.data, n, IMAGES_SUM_DIGITS, compare_ids) == NULL))
+            discard(s, arena_printf(&s->mem, "%s/" IMAGES_LAYERS "/%s", s->store, e->d_name));
+    if (d != NULL)
+        closedir(d);
+    close(lock);
+    buf_deinit(&ids);
+}
+
+unsigned image_sweep(const char *store, time_t kept_s)
+{
+    /* File times may be slightly ahead of time(). */
+    struct sweep s = {.store = store, .unused_since = time(NULL) + 1 - kept_s};
+    unsigned images = discard_images(&s);
+    empty_trash(&s);
+    discard_layers(&s);
+    empty_trash(&s);
+    image_blobs_sweep(store, kept_s);
+    arena_deinit(&s.mem);
+    return images;
+}

@@ -1,0 +1,21 @@
+#ifndef KITH_RUNNER_ATTACH_H
+#define KITH_RUNNER_ATTACH_H
+/*
+ * The standard streams of a one-off container. They are those of an exec session of kithd, so nothing passes through
+ * the log, which drops old output.
+ *
+ * kithd runs `kith-run call BOX/attach` for the session. That sends its three descriptors as it does to kith-init
+ * (workload/runtime/init_call.h), and stays until the container has ended.
+ */
+#include "workload/runner/fetch.h"
+
+#define ATTACH_TIMEOUT_MS 60000
+
+/* Waits for the session, with the signals and progress reports of `order`. Returns the connection, and the descriptors
+ * in fds. -1: *why says what has failed. */
+int attach_await(const char *box, const struct fetch_order *order, int fds[3], char *why,
+                 size_t why_size);
+/* Ends the session, and closes the connection. */
+void attach_end(int connection);
+
+#endif

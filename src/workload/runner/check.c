@@ -1,0 +1,161 @@
+#include "workload/runner/check.h"
+#include "lib/os/clock.h"
+#include "workload/runner/call.h"
+#include "workload/runner/child.h"
+#include "workload/runner/end.h"
+#include "workload/runner/isolation.h"
+#include "workload/runtime/procenv.h"
+#include "workload/runtime/rundir.h"
+#include <errno.h>
+#include <inttypes.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+
+#define SPARE_US                                                                                   \
+    (1 * KITH_SEC) /* kithd knows when the time is over; this is for when it cannot say so */
+
+struct check {
+    struct end end;
+    int status;         /* of the program, as waitpid() tells it */
+    kith_time until_us; /* KITH_NEVER: nobody said */
+    uint64_t open_files;
+};
+
+/* What kithd says beside the arguments. It is not for the program. */
+static void read_told(struct check *c)
+{
+    const char *text = getenv(RUNDIR_CHECK);
+    int64_t timeout_ms = 0;
+    c->until_us = KITH_NEVER;
+    if (text == NULL)
+        return;
+    if (sscanf(text, RUNDIR_CHECK_FORMAT, &timeout_ms, &c->open_files) == 2 && timeout_ms > 0)
+        c->until_us = clock_now_us() + timeout_ms * KITH_MS + SPARE_US;
+    unsetenv(RUNDIR_CHECK);
+}
+
+struct plan {
+    const struct child_user *who;
+    const char *dir;
+    char **argv, **env;
+    uint64_t open_files;
+    pid_t parent;
+};
+
+/* In the child. */
+static int become_program(void *arg)
+{
+    const struct plan *p = arg;
+    if (isatty(0)) { /* somebody types: `kith exec` */
+        setsid();
+        ioctl(0, TIOCSCTTY, 0);
+    }
+    const char *wrong = child_settle(p->who, p->dir, p->open_files, p->parent);
+    if (wrong == NULL) {
+        environ = p->env; /* execvp() looks for the program in its PATH */
+        execvp(p->argv[0], p->argv);
+        wrong = p->argv[0];
+    }
+    fprintf(stderr, "kith-run: %s: %s\n", wrong, strerror(errno));
+    _exit(127);
+}
+
+/* An interactive command needs TERM. */
+static char **program_env(struct arena *mem)
+{
+    char **env = root_env_of_service(environ, mem);
+    size_t n = 0;
+    bool complete = !isatty(0);
+    for (; env[n] != NULL; n++)
+        complete = complete || strncmp(env[n], "TERM=", strlen("TERM=")) == 0;
+    if (complete)
+        return env;
+    char **more = memcpy(arena_array(mem, n + 2, sizeof *more), env, n * sizeof *env);
+    more[n] = arena_printf(mem, "TERM=xterm");
+    return more;
+}
+
+/* Takes all that have ended. False: nobody is left. */
+static bool reap(struct check *c)
+{
+    for (;;) {
+        int status;
+        pid_t pid = waitpid(-1, &status, WNOHANG);
+        if (pid <= 0)
+            return pid == 0;
+        if (pid == c->end.first && !c->end.first_ended) {
+            c->end.first_ended = true;
+            c->status = status;
+        }
+    }
+}
+
+static void supervise(struct check *c, const sigset_t *signals)
+{
+    while (reap(c)) {
+        kith_time now_us = clock_now_us();
+        if (!c->end.killing && (c->end.first_ended || now_us >= c->until_us))
+            end_signal(&c->end, SIGKILL, END_BY_KITHD);
+        kith_time at_us = end_time(&c->end);
+        if (!c->end.killing)
+            at_us = c->until_us;
+        kith_time wait_us = at_us > now_us ? kith_time_min(at_us - now_us, KITH_HOUR) : 0;
+        struct timespec wait = {.tv_sec = wait_us / KITH_SEC, .tv_nsec = wait_us % KITH_SEC * 1000};
+        if (sigtimedwait(signals, /* info= */ NULL, &wait) == SIGRTMIN && !c->end.killing)
+            end_signal(&c->end, SIGKILL, END_BY_KITHD);
+    }
+}
+
+int check_run(const char *user, const char *dir, char **argv)
+{
+    struct check c = {0};
+    struct child_user who;
+    char why[256] = "";
+    sigset_t all, signals;
+    pid_t parent = getppid();
+    /* Nothing but these is looked at: a script that ends its own group ("kill 0") does not mean this. */
+    sigfillset(&all);
+    sigprocmask(SIG_BLOCK, &all, NULL);
+    sigemptyset(&signals);
+    sigaddset(&signals, SIGCHLD);
+    sigaddset(&signals, SIGRTMIN);
+    prctl(PR_SET_CHILD_SUBREAPER, 1);
+    prctl(PR_SET_PDEATHSIG, SIGRTMIN);
+    read_told(&c);
+    if (child_find_user(user, &who, why, sizeof why) != 0) {
+        fprintf(stderr, "kith-run: %s\n", why);
+        return 127;
+    }
+    if (!isolation_join()) {
+        fprintf(stderr, "kith-run: cannot enter the instance's mount namespace: %s\n",
+                strerror(errno));
+        return 127;
+    }
+    if (getppid() != parent)
+        return 127;
+    struct arena mem = {0};
+    char **own = environ; /* the child's is the same variable */
+    struct plan plan = {.who = &who,
+                        .dir = dir,
+                        .argv = argv,
+                        .env = program_env(&mem),
+                        .open_files = c.open_files,
+                        .parent = getpid()};
+    c.end.first = child_clone(become_program, &plan);
+    environ = own;
+    arena_deinit(&mem);
+    if (c.end.first < 0) {
+        fprintf(stderr, "kith-run: cannot fork: %s\n", strerror(errno));
+        return 127;
+    }
+    supervise(&c, &signals);
+    /* kithd sees the same as if it had run the program itself. */
+    return WIFEXITED(c.status) ? WEXITSTATUS(c.status) : call_end_as(WTERMSIG(c.status), 0);
+}

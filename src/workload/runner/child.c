@@ -1,0 +1,383 @@
+#include "workload/runner/child.h"
+#include "lib/base/mem.h"
+#include "lib/base/own_user.h"
+#include "lib/os/spawn.h"
+#include "workload/runner/fetch.h"
+#include "workload/runner/handover.h"
+#include "workload/runner/tool.h"
+#include "workload/runtime/rundir.h"
+#include "workload/runtime/storage_layout.h"
+#include <errno.h>
+#include <fcntl.h>
+#include <grp.h>
+#include <linux/close_range.h>
+#include <sched.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define STACK_BYTES (64 << 10) /* of a child until it is its program */
+
+/* UID:GID:GROUP,GROUP... False: it is a name. */
+static bool read_ids(const char *text, struct child_user *ret)
+{
+    unsigned uid, gid, group;
+    int used = 0;
+    if (sscanf(text, "%u:%u:%n", &uid, &gid, &used) != 2 || used == 0)
+        return false;
+    for (text += used; ret->groups_n < CHILD_GROUPS_MAX; text += used + 1) {
+        if (sscanf(text, "%u%n", &group, &used) != 1)
+            return false;
+        ret->groups[ret->groups_n++] = group;
+        if (text[used] != ',')
+            break;
+    }
+    ret->change = uid != geteuid();
+    ret->uid = uid;
+    ret->gid = ret->change ? gid : ret->gid;
+    return true;
+}
+
+int child_find_user(const char *user, struct child_user *ret, char *why, size_t why_size)
+{
+    *ret = (struct child_user){.uid = geteuid(), .gid = getegid()};
+    uint32_t id = own_user_parse(bytes_str(user));
+    if (id != 0 && geteuid() == 0)
+        *ret = (struct child_user){
+            .change = true, .uid = id, .gid = id, .groups = {id}, .groups_n = 1};
+    if (id != 0 || user[0] == '\0' || read_ids(user, ret))
+        return 0;
+    gid_t own = ret->gid;
+    if (user_ask(user, ret) != 0) {
+        snprintf(why, why_size, "no user \"%s\" on this host", user);
+        return 1;
+    }
+    ret->change = ret->uid != geteuid();
+    ret->gid = ret->change ? ret->gid : own;
+    if (ret->change && geteuid() != 0) {
+        snprintf(why, why_size, "cannot switch to user \"%s\": kithd does not run as root", user);
+        return 1;
+    }
+    return 0;
+}
+
+/* What did not work, or NULL. */
+static const char *become(const struct child_user *who)
+{
+    if (!who->change)
+        return NULL;
+    if (setgroups((size_t)who->groups_n, who->groups) < 0 || setgid(who->gid) < 0 ||
+        setuid(who->uid) < 0)
+        return "cannot switch to the user";
+    if (own_user_is(who->uid) && prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0)
+        return "cannot set no_new_privs";
+    return NULL;
+}
+
+int child_user_of(const struct run_intent *intent, struct child_user *ret, char *why,
+                  size_t why_size)
+{
+    char user[RUN_INTENT_IDS_MAX + 1];
+    struct bytes who = intent->ids.len > 0 ? intent->ids : intent->user;
+    snprintf(user, sizeof user, BYTES_FMT, BYTES_ARG(who));
+    return child_find_user(user, ret, why, why_size);
+}
+
+static int open_folder(const char *path)
+{
+    struct arena mem = {0};
+    int fd = open(pool_layout_follow(path, &mem), O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
+    int error = errno;
+    arena_deinit(&mem);
+    errno = error;
+    return fd;
+}
+
+/* False, with the errno of the first failure. */
+static bool make_all(const char *dir)
+{
+    bool made = true;
+    char path[4097];
+    snprintf(path, sizeof path, "%s", dir);
+    umask(0);
+    for (char *slash = strchr(path + 1, '/'); made && slash != NULL;
+         slash = strchr(slash + 1, '/')) {
+        *slash = '\0';
+        made = rundir_make(path, 0711);
+        *slash = '/';
+    }
+    made = made && rundir_make(path, 0700);
+    umask(022);
+    return made;
+}
+
+/* A directory that changes its owner is closed to all other users. */
+static int make_folder(const char *dir, uid_t uid, gid_t gid, bool with_files, char *why,
+                       size_t why_size)
+{
+    struct stat st;
+    int fd = open_folder(dir); /* it is there but for the first time */
+    if (fd < 0 && make_all(dir))
+        fd = open_folder(dir);
+    bool failed = fd < 0 || fstat(fd, &st) < 0;
+    int rc = !failed && with_files ? handover_run(fd, dir, uid, gid, why, why_size) : 0;
+    if (failed ||
+        (rc == 0 && st.st_uid != uid && (fchown(fd, uid, gid) < 0 || fchmod(fd, 0700) < 0))) {
+        snprintf(why, why_size, "cannot create the data directory %s: %s", dir, strerror(errno));
+        rc = CHILD_HOST;
+    }
+    if (fd >= 0)
+        close(fd);
+    return rc;
+}
+
+int child_make_directory(const char *dir, const struct child_user *who, char *why, size_t why_size)
+{
+    return make_folder(dir, who->uid, who->gid, /* with_files= */ true, why, why_size);
+}
+
+int child_make_root_directory(const char *dir, char *why, size_t why_size)
+{
+    return make_folder(dir, /* uid= */ 0, /* gid= */ 0, /* with_files= */ false, why, why_size);
+}
+
+/* exec() ends handlers, and what ignores a signal stays: SIGPIPE of this program, and two of libc's that posix_spawn()
+ * leaves so, which sigaction() refuses. kithd has given back all others (launcher.c). */
+static void default_signals(void)
+{
+    static const uint64_t plain[8]; /* the kernel's struct sigaction, all zero: SIG_DFL */
+    static const int ignored[] = {SIGPIPE, 32, 33};
+    for (size_t i = 0; i < sizeof ignored / sizeof *ignored; i++)
+        syscall(SYS_rt_sigaction, ignored[i], plain, NULL, (NSIG - 1) / 8);
+    sigset_t none;
+    sigemptyset(&none);
+    sigprocmask(SIG_SETMASK, &none, NULL);
+}
+
+/* The kernel takes a low value for a daemon that must live, and a high one for all of a container. */
+static void accept_oom_killer(void)
+{
+    char text[16] = "";
+    int fd = open("/proc/self/oom_score_adj", O_RDWR | O_CLOEXEC);
+    if (fd < 0)
+        return;
+    if (read(fd, text, sizeof text - 1) > 0 && text[0] == '-') {
+        ssize_t ignored = pwrite(fd, "0", 1, 0);
+        (void)ignored;
+    }
+    close(fd);
+}
+
+/* What may not be given back (a daemon that is no root was started with it) stays. */
+static void give_back(uint64_t open_files)
+{
+    const struct sched_param plain = {0};
+    struct rlimit limit;
+    sched_setscheduler(0, SCHED_OTHER, &plain);
+    setpriority(PRIO_PROCESS, 0, 0);
+    syscall(SYS_ioprio_set, /* IOPRIO_WHO_PROCESS */ 1, 0, /* by the priority above */ 0);
+    accept_oom_killer();
+    if (open_files > 0 && getrlimit(RLIMIT_NOFILE, &limit) == 0 && open_files < limit.rlim_cur) {
+        limit.rlim_cur = open_files;
+        setrlimit(RLIMIT_NOFILE, &limit);
+    }
+}
+
+const char *child_settle(const struct child_user *who, const char *dir, uint64_t open_files,
+                         pid_t parent)
+{
+    if (chdir(dir) < 0)
+        return "cannot enter the data directory";
+    give_back(open_files);
+    const char *wrong = become(who);
+    if (wrong != NULL)
+        return wrong;
+    umask(022);
+    default_signals();
+    if (!spawn_die_with(parent, SIGKILL)) /* a change of user takes this back, so it comes after */
+        _exit(127);
+    return NULL;
+}
+
+pid_t child_clone(int (*program)(void *arg), void *arg)
+{
+    static _Alignas(16) char stack[STACK_BYTES];
+    return clone(program, stack + sizeof stack, CLONE_VM | CLONE_VFORK | SIGCHLD, arg);
+}
+
+struct plan {
+    char **argv, **env;
+    const char *dir;
+    struct child_user who;
+    uint64_t open_files;
+    const struct confined *confined;
+    bool is_own; /* the program is one of Kith's */
+    pid_t parent;
+    int out, err;     /* pipes to write to */
+    char failed[256]; /* by the child, in the memory that it shares: what did not work */
+};
+
+bool child_is_of_host(int error)
+{
+    static const int errors[] = {ENOSPC, EDQUOT, EROFS,  EIO,    ENOMEM,
+                                 EAGAIN, EMFILE, ENFILE, ESTALE, EUCLEAN};
+    bool found = false;
+    for (size_t i = 0; i < sizeof errors / sizeof *errors; i++)
+        found = found || errors[i] == error;
+    return found;
+}
+
+static void fail_child(struct plan *p, const char *what)
+{
+    int status = child_is_of_host(errno) ? CHILD_HOST : CHILD_WRONG;
+    snprintf(p->failed, sizeof p->failed, "%s: %s", what, strerror(errno));
+    _exit(status);
+}
+
+/* execvp has the kernel begin a new process image for each folder of PATH, also where no such file is. */
+static void execute(char **argv)
+{
+    char path[PATH_MAX];
+    const char *dir = strchr(argv[0], '/') == NULL ? getenv("PATH") : NULL;
+    while (dir != NULL) {
+        int len = (int)strcspn(dir, ":");
+        int n =
+            snprintf(path, sizeof path, "%.*s/%s", len > 0 ? len : 1, len > 0 ? dir : ".", argv[0]);
+        if (n > 0 && n < (int)sizeof path && access(path, X_OK) == 0) {
+            execv(path, argv);
+            break;
+        }
+        dir = dir[len] == ':' ? dir + len + 1 : NULL;
+    }
+    execvp(argv[0], argv); /* knows what else there is to try, and what to say */
+}
+
+static int become_program(void *arg)
+{
+    struct plan *p = arg;
+    setpgid(0, 0);
+    int null = open("/dev/null", O_RDONLY | O_CLOEXEC);
+    if (dup2(null, 0) < 0 || dup2(p->out, 1) < 0 || dup2(p->err, 2) < 0)
+        fail_child(p, "cannot redirect the standard streams");
+    if (confine_enter(p->confined) != 0)
+        fail_child(p, "cannot enter its cgroup");
+    /* Kith may lie where the service's user is not let in, such as below /root. */
+    int own = p->is_own ? open(p->argv[0], O_PATH | O_CLOEXEC) : -1;
+    const char *wrong = child_settle(&p->who, p->dir, p->open_files, p->parent);
+    if (wrong != NULL)
+        fail_child(p, wrong);
+    close_range(3, ~0U, CLOSE_RANGE_CLOEXEC);
+    environ = p->env;
+    execute(p->argv);
+    if (own >= 0 && errno == EACCES)
+        fexecve(own, p->argv, p->env);
+    fail_child(p, p->argv[0]);
+    return 127;
+}
+
+/* kith-bus runs functions and watches the servers of the message bus; kith-run holds floating addresses. */
+static bool is_own(const struct run_intent *in)
+{
+    return in->argv_n > 0 &&
+           (bytes_equal_str(in->argv[0], "kith-bus") || bytes_equal_str(in->argv[0], "kith-run"));
+}
+
+static char **make_argv(const struct run_intent *in, struct arena *mem)
+{
+    char **argv = arena_array(mem, in->argv_n + 1, sizeof *argv);
+    for (uint32_t i = 0; i < in->argv_n; i++)
+        argv[i] = arena_str(mem, in->argv[i]);
+    if (is_own(in))
+        argv[0] = fetch_beside(mem, argv[0]);
+    return argv;
+}
+
+static char **make_env(const struct run_intent *in, struct arena *mem)
+{
+    char **env = arena_array(mem, in->env_n + 1, sizeof *env);
+    for (uint32_t i = 0; i < in->env_n; i++)
+        env[i] = arena_printf(mem, BYTES_FMT "=" BYTES_FMT, BYTES_ARG(in->env[i].key),
+                              BYTES_ARG(in->env[i].value));
+    return env;
+}
+
+bool child_open_pipes(struct output_pipes *ret, int *ret_out, int *ret_err)
+{
+    int out[2], err[2];
+    if (pipe2(out, O_CLOEXEC) < 0)
+        return false;
+    if (pipe2(err, O_CLOEXEC) < 0) {
+        int error = errno;
+        close(out[0]);
+        close(out[1]);
+        errno = error;
+        return false;
+    }
+    fcntl(out[0], F_SETFL, O_NONBLOCK);
+    fcntl(err[0], F_SETFL, O_NONBLOCK);
+    /* A program that has dropped root reopens /dev/stdout. No path outside /proc leads to the pipes. */
+    fchmod(out[1], 0666);
+    fchmod(err[1], 0666);
+    *ret = (struct output_pipes){out[0], err[0]};
+    *ret_out = out[1];
+    *ret_err = err[1];
+    return true;
+}
+
+static int spawn(struct plan *p, pid_t *ret_pid, struct output_pipes *ret_output, char *why,
+                 size_t why_size)
+{
+    struct output_pipes pipes;
+    int status = 0;
+    if (!child_open_pipes(&pipes, &p->out, &p->err)) {
+        snprintf(why, why_size, "cannot create a pipe: %s", strerror(errno));
+        return CHILD_HOST;
+    }
+    p->parent = getpid();
+    char **own = environ; /* the child's is the same variable */
+    pid_t pid = child_clone(become_program, p);
+    environ = own;
+    int error = errno;
+    close(p->out);
+    close(p->err);
+    if (pid > 0 && p->failed[0] == '\0') {
+        *ret_pid = pid;
+        *ret_output = pipes;
+        return 0;
+    }
+    close(pipes.out);
+    close(pipes.err);
+    if (pid < 0) {
+        snprintf(why, why_size, "cannot fork: %s", strerror(error));
+        return CHILD_HOST;
+    }
+    snprintf(why, why_size, "cannot run %s", p->failed);
+    waitpid(pid, &status, 0);
+    return WIFEXITED(status) && WEXITSTATUS(status) == CHILD_HOST ? CHILD_HOST : CHILD_WRONG;
+}
+
+int child_start(const struct run_intent *intent, const struct confined *confined, pid_t *ret_pid,
+                struct output_pipes *ret_output, char *why, size_t why_size)
+{
+    struct arena mem = {0};
+    struct plan plan = {.argv = make_argv(intent, &mem),
+                        .env = make_env(intent, &mem),
+                        .open_files = intent->open_files,
+                        .is_own = is_own(intent),
+                        .confined = confined};
+    plan.dir = intent->data_dir.len > 0 ? arena_str(&mem, intent->data_dir) : "/";
+    int rc = child_user_of(intent, &plan.who, why, why_size) != 0 ? CHILD_WRONG : 0;
+    if (rc == 0 && intent->data_dir.len > 0)
+        rc = child_make_directory(plan.dir, &plan.who, why, why_size);
+    if (rc == 0)
+        rc = spawn(&plan, ret_pid, ret_output, why, why_size);
+    arena_deinit(&mem);
+    return rc;
+}

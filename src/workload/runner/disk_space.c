@@ -1,0 +1,80 @@
+#include "workload/runner/disk_space.h"
+
+#include "workload/runner/fetch.h"
+#include "workload/runtime/outlog.h"
+#include "workload/runtime/rundir.h"
+
+#include <dirent.h>
+#include <ftw.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <signal.h>
+#include <stdio.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+static uint32_t trim_logs(const char *data)
+{
+    char runs[PATH_MAX], dir[PATH_MAX];
+    uint32_t removed = 0;
+    DIR *d = rundir_path(runs, data, "run", NULL) ? opendir(runs) : NULL;
+    if (d == NULL)
+        return 0;
+    for (struct dirent *e; (e = readdir(d)) != NULL;)
+        if (e->d_name[0] != '.' && rundir_path(dir, runs, e->d_name, NULL))
+            removed += outlog_trim(dir, /* max_bytes= */ 0, /* oldest_ms= */ 0);
+    closedir(d);
+    return removed;
+}
+
+int clean_run(const char *data)
+{
+    struct arena mem = {0};
+    sigset_t none;
+    sigemptyset(&none);
+    sigprocmask(SIG_SETMASK, &none, NULL);
+    prctl(PR_SET_PDEATHSIG, SIGKILL);
+    uint32_t logs = trim_logs(data);
+    char *const argv[] = {fetch_beside(&mem, "kith-image"), "sweep",
+                          arena_printf(&mem, "%s/images", data),
+                          arena_printf(&mem, "%" PRIu32, logs), NULL};
+    execv(argv[0], argv);
+    fprintf(stderr, "removed %" PRIu32 " rotated logs\n",
+            logs); /* it is not installed: there are no images */
+    arena_deinit(&mem);
+    return 0;
+}
+
+#define BLOCK      512       /* of st_blocks */
+#define FOLDERS    32        /* open at a time */
+#define IDLE_CLASS (3 << 13) /* of ioprio_set(2): only when nobody else wants the disk */
+#define LOWEST     19
+
+static uint64_t counted; /* nftw() hands nothing on */
+
+/* A file with several names counts once in all, as long as these lie here. */
+static int count(const char *path, const struct stat *st, int type, struct FTW *at)
+{
+    (void)path;
+    (void)at;
+    if (type == FTW_NS || st->st_nlink == 0)
+        return 0;
+    counted += (uint64_t)st->st_blocks * BLOCK / (S_ISDIR(st->st_mode) ? 1 : st->st_nlink);
+    return 0;
+}
+
+int measure_run(char **folders)
+{
+    sigset_t none;
+    sigemptyset(&none);
+    sigprocmask(SIG_SETMASK, &none, NULL);
+    prctl(PR_SET_PDEATHSIG, SIGKILL);
+    setpriority(PRIO_PROCESS, 0, LOWEST);
+    syscall(SYS_ioprio_set, /* IOPRIO_WHO_PROCESS */ 1, 0, IDLE_CLASS);
+    for (; *folders != NULL; folders++)
+        nftw(*folders, count, FOLDERS, FTW_PHYS | FTW_MOUNT);
+    printf("%" PRIu64 "\n", counted);
+    return 0;
+}

@@ -1,0 +1,159 @@
+#include "workload/runner/fetch.h"
+
+#include "lib/os/spawn.h"
+#include "workload/runner/child.h"
+#include "workload/runtime/rundir.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/signalfd.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define TOLD_MAX 400 /* what kithd is told is shorter than RUNDIR_REPORT_MAX */
+
+static char self[PATH_MAX];
+
+void fetch_locate(void)
+{
+    ssize_t len = readlink("/proc/self/exe", self, sizeof self - 1);
+    self[len > 0 ? len : 0] = '\0';
+}
+
+char *fetch_beside(struct arena *mem, const char *program)
+{
+    char *slash = strrchr(self, '/');
+    return arena_printf(mem, "%.*s/%s", slash != NULL ? (int)(slash - self) : 0, self, program);
+}
+
+struct fetching {
+    int lines, signals;
+    char line[TOLD_MAX]; /* the last one */
+    size_t len;
+    bool ended, called_off;
+    fetch_tell *tell;
+};
+
+/* A line is told when the next one begins: the last says why there is no image. */
+static void take(struct fetching *f, const char *text, size_t len)
+{
+    for (size_t i = 0; i < len; i++) {
+        if (f->ended) {
+            f->tell(f->line);
+            f->len = 0;
+            f->ended = false;
+        }
+        if (text[i] == '\n')
+            f->ended = true;
+        else if (f->len + 1 < sizeof f->line)
+            f->line[f->len++] = text[i];
+        f->line[f->len] = '\0';
+    }
+}
+
+/* Until it writes no more, or kithd wants something: that can only be the end. */
+static void follow(struct fetching *f, pid_t pid)
+{
+    for (;;) {
+        char text[512];
+        struct signalfd_siginfo s;
+        struct pollfd fds[] = {{.fd = f->lines, .events = POLLIN},
+                               {.fd = f->signals, .events = POLLIN}};
+        if (poll(fds, 2, f->ended ? 200 : -1) == 0) { /* no other line so soon */
+            f->tell(f->line);
+            f->len = 0;
+            f->ended = false;
+        }
+        while (fds[1].revents != 0 && read(f->signals, &s, sizeof s) == (ssize_t)sizeof s)
+            f->called_off = f->called_off || s.ssi_signo != SIGCHLD;
+        if (f->called_off) {
+            kill(pid, SIGKILL);
+            return;
+        }
+        ssize_t got = fds[0].revents != 0 ? read(f->lines, text, sizeof text) : 1;
+        if (got == 0 || (got < 0 && errno != EINTR))
+            return;
+        if (fds[0].revents != 0 && got > 0)
+            take(f, text, (size_t)got);
+    }
+}
+
+static int bring(char *const argv[], int signals, fetch_tell *tell, char *why, size_t why_size)
+{
+    struct fetching f = {.signals = signals, .tell = tell};
+    struct spawn_plan plan = {.argv = SPAWN_ARGV(argv),
+                              .no_search = true,
+                              .fds = {SPAWN_INHERIT, SPAWN_PIPE},
+                              .fds_n = 2,
+                              .sets_mask = true,
+                              .death_signal = SIGKILL};
+    int status = -1;
+    pid_t pid;
+    if (spawn_piped(&pid, &f.lines, &plan) == 0) {
+        follow(&f, pid);
+        close(f.lines);
+        status = spawn_wait(pid);
+    }
+    if (status == 0)
+        return 0;
+    snprintf(why, why_size, "%s",
+             f.called_off     ? "cancelled while its image or artifact was being fetched"
+             : f.line[0] != 0 ? f.line
+                              : "kith-image exited without a message");
+    return WIFEXITED(status) && WEXITSTATUS(status) == CHILD_WRONG ? CHILD_WRONG : CHILD_HOST;
+}
+
+void fetch_confine(const struct run_intent *intent)
+{
+    char mark[16];
+    snprintf(mark, sizeof mark, "%" PRIu32, intent->network.mark);
+    if (intent->network.mark != 0)
+        setenv(IMAGES_MARK, mark, /* overwrite= */ 1);
+}
+
+int fetch_image(struct image *ret, const struct fetch_order *o, struct arena *mem, char *why,
+                size_t why_size)
+{
+    char *const argv[] = {fetch_beside(mem, "kith-image"), arena_printf(mem, "%s", o->store),
+                          arena_str(mem, o->reference),
+                          arena_printf(mem, "%llu", (unsigned long long)o->most_bytes), NULL};
+    /* The second time, should it be removed just now. */
+    for (int tries = 0; tries < 3; tries++) {
+        if (images_find(ret, o->store, o->reference, mem)) {
+            futimens(ret->lock_fd, NULL);
+            return 0;
+        }
+        if (o->login.len > 0)
+            setenv(IMAGES_LOGIN, arena_str(mem, o->login), /* overwrite= */ 1);
+        int rc = bring(argv, o->signals, o->tell, why, why_size);
+        unsetenv(IMAGES_LOGIN);
+        if (rc != 0)
+            return rc;
+    }
+    snprintf(why, why_size, BYTES_FMT " was fetched, but is missing", BYTES_ARG(o->reference));
+    return CHILD_HOST;
+}
+
+int fetch_seccomp(struct bytes *ret, const struct fetch_order *o, uint64_t capabilities,
+                  struct arena *mem, char *why, size_t why_size)
+{
+    char name[IMAGES_SECCOMP_NAME_MAX];
+    char *const argv[] = {fetch_beside(mem, "kith-image"), "seccomp",
+                          arena_printf(mem, "%s", o->store),
+                          arena_printf(mem, "%" PRIx64, capabilities), NULL};
+    images_seccomp_name(name, capabilities);
+    *ret = rundir_read(o->store, name, mem);
+    if (ret->len > 0)
+        return 0;
+    int rc = bring(argv, o->signals, o->tell, why, why_size);
+    *ret = rundir_read(o->store, name, mem);
+    if (rc == 0 && ret->len == 0)
+        snprintf(why, why_size, "cannot read the seccomp filter %s/%s", o->store, name);
+    return ret->len > 0 ? 0 : CHILD_HOST;
+}

@@ -1,0 +1,83 @@
+#include "workload/runner/guard.h"
+
+#include "lib/os/procfs.h"
+#include "lib/os/spawn.h"
+#include "workload/runtime/confine.h"
+#include "workload/runtime/rundir.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+/* False after a normal exit, and when kithd has already cleaned the directory or started the instance again. */
+static bool was_killed(const char *dir, pid_t runner)
+{
+    struct arena mem = {0};
+    struct run_state state;
+    struct run_exit ended;
+    bool killed = !rundir_exit(dir, &ended) && rundir_state(dir, &state, &mem) &&
+                  state.runner_pid == (uint32_t)runner;
+
+    arena_deinit(&mem);
+    return killed;
+}
+
+/* Standard input is a pipe whose other end only kith-run has. */
+static void guard(const char *dir, const struct ulid *instance, pid_t runner)
+{
+    struct ulid_text id = ulid_text(instance);
+    char marker[64], byte;
+
+    while (read(STDIN_FILENO, &byte, 1) < 0 && errno == EINTR)
+        ;
+    if (!was_killed(dir, runner))
+        return;
+    snprintf(marker, sizeof marker, "%s=%s", RUNDIR_MARKER, id.s);
+    procfs_kill_instance(runner, marker);
+    confine_sweep("", id.s);
+}
+
+/* Drops the run directory's lock, kith-run's session and its name. */
+static int detach(int pipe_end)
+{
+    sigset_t all;
+
+    sigfillset(&all);
+    sigprocmask(SIG_BLOCK, &all, NULL);
+    prctl(PR_SET_NAME, "kith-guard", 0, 0, 0);
+    if (setsid() < 0 || dup2(pipe_end, STDIN_FILENO) < 0)
+        return 1;
+    closefrom(STDIN_FILENO + 1);
+    return 0;
+}
+
+bool guard_start(const char *dir, const struct ulid *instance)
+{
+    int ends[2];
+    pid_t runner = getpid();
+
+    if (pipe2(ends, O_CLOEXEC) != 0)
+        return false;
+    pid_t child = spawn_fork(/* death_signal= */ 0);
+
+    if (child == 0) {
+        pid_t grandchild = detach(ends[0]) == 0 ? spawn_fork(/* death_signal= */ 0) : -1;
+
+        if (grandchild == 0)
+            guard(dir, instance, runner);
+        _exit(grandchild < 0 ? errno : 0);
+    }
+    int error = child < 0 ? errno : 0, status = child > 0 ? spawn_wait(child) : 0;
+
+    if (status > 0)
+        error = WIFEXITED(status) ? WEXITSTATUS(status) : EINTR;
+    close(ends[0]);
+    if (error != 0)
+        close(ends[1]);
+    errno = error;
+    return error == 0;
+}

@@ -1,0 +1,74 @@
+#include "workload/runner/hook.h"
+#include "lib/os/clock.h"
+#include <signal.h>
+
+/* A call to the container by this program, which needs nothing of the instance's outside of it. */
+static struct run_intent call_intent(const struct run_intent *intent, const struct hook_spec *hook,
+                                     const char *box, struct arena *mem)
+{
+    struct bytes *argv = arena_array(mem, hook->argv_n + 3, sizeof *argv);
+    argv[0] = bytes_str("/proc/self/exe");
+    argv[1] = bytes_str("call");
+    argv[2] = bytes_str(box);
+    for (uint32_t i = 0; i < hook->argv_n; i++)
+        argv[3 + i] = hook->argv[i];
+    return (struct run_intent){.instance = intent->instance,
+                               .argv = argv,
+                               .argv_n = hook->argv_n + 3,
+                               .stop = intent->stop,
+                               .open_files = intent->open_files};
+}
+
+struct run_intent hook_intent(const struct run_intent *intent, const struct hook_spec *hook,
+                              const char *box, struct arena *mem)
+{
+    struct run_intent other = *intent;
+    if (box != NULL)
+        return call_intent(intent, hook, box, mem);
+    other.argv = hook->argv;
+    other.argv_n = hook->argv_n;
+    return other;
+}
+
+bool hook_holds(struct stop_hook *h, const struct run_intent *intent, const char *box,
+                const struct confined *confined, int signal, char *why, size_t why_size)
+{
+    const struct confined of_box = {0}; /* its program is in the container's */
+    struct arena mem = {0};
+    int last = intent->stop.signal != 0 ? intent->stop.signal : SIGTERM;
+    why[0] = '\0';
+    if (intent->before_stop.argv_n == 0 || signal != last)
+        return false;
+    if (h->begun)
+        return h->pid != 0;
+    struct run_intent program = hook_intent(intent, &intent->before_stop, box, &mem);
+    h->begun = true;
+    h->signal = signal;
+    h->until_us = clock_now_us() + intent->before_stop.timeout_ms * KITH_MS;
+    int rc =
+        child_start(&program, box != NULL ? &of_box : confined, &h->pid, &h->pipes, why, why_size);
+    arena_deinit(&mem);
+    if (rc == 0)
+        return true;
+    h->pid = 0;
+    return false;
+}
+
+bool hook_ended(struct stop_hook *h, pid_t pid)
+{
+    if (h->pid == 0 || pid != h->pid)
+        return false;
+    h->pid = 0;
+    return true;
+}
+
+kith_time hook_time(const struct stop_hook *h)
+{
+    if (h->pid == 0)
+        return KITH_NEVER;
+    kith_time now_us = clock_now_us();
+    if (now_us < h->until_us)
+        return h->until_us;
+    kill(-h->pid, SIGKILL);
+    return now_us + END_AGAIN_US;
+}

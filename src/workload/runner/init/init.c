@@ -1,0 +1,325 @@
+#include "workload/runner/init/init.h"
+
+#include "workload/runner/init/init_commands.h"
+#include "workload/runner/init/sealed_words.h"
+#include "workload/runtime/init_call.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/prctl.h>
+#include <sys/signalfd.h>
+#include <sys/socket.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+
+#define CALLS_MAX 64
+#define LEFT_MS   1000 /* for what a program that ended by itself leaves behind */
+#define NO_TIME   INT64_MAX
+
+struct call { /* a program that was asked for */
+    int fd;   /* the connection; -1: a free place */
+    pid_t pid;
+};
+
+struct init {
+    int signals, listener, owner; /* owner: kith-run's connection */
+    char told;                    /* by it: INIT_CALL_GO, or that it is gone; 0: nothing yet */
+    long grace_ms;
+    pid_t first;
+    int status; /* of it, once it has ended */
+    bool ended;
+    int asked;                 /* the signal that it was asked to end with */
+    int64_t rest_ms, until_ms; /* when the rest is told; when this ends */
+    struct call calls[CALLS_MAX];
+};
+
+static int64_t now_ms(void)
+{
+    struct timespec t;
+    clock_gettime(CLOCK_MONOTONIC, &t);
+    return (int64_t)t.tv_sec * 1000 + t.tv_nsec / 1000000;
+}
+
+/* ---- programs ---- */
+
+/* The service's. kith-run is told how that went. -1: it does not run. */
+static pid_t start(char **argv, int owner)
+{
+    char text[512];
+    int failure[2];
+    pid_t pid = pipe2(failure, O_CLOEXEC) == 0 ? fork() : -1;
+    if (pid == 0) {
+        setpgid(0, 0);
+        call_free_signals();
+        call_tell_failure(failure[1], sealed_words_exec(argv));
+        _exit(127);
+    }
+    if (pid < 0) {
+        call_tell_failure(owner, argv[0]);
+        return -1;
+    }
+    close(failure[1]);
+    ssize_t got = read(failure[0], text, sizeof text);
+    close(failure[0]);
+    call_tell(owner, got > 0 ? text : (char[]){INIT_CALL_UP}, got > 0 ? (size_t)got : 1);
+    return got > 0 ? -1 : pid;
+}
+
+/* ---- signals ---- */
+
+static bool is_called(const struct init *n, pid_t pid)
+{
+    for (; pid > 1; pid = call_parent(pid))
+        for (int i = 0; i < CALLS_MAX; i++)
+            if (n->calls[i].fd >= 0 && n->calls[i].pid == pid)
+                return true;
+    return false;
+}
+
+/* To all but this process, those of calls, and those of the first program's group, which has heard it. */
+static void tell_rest(struct init *n, int number)
+{
+    DIR *d = opendir("/proc");
+    n->rest_ms = NO_TIME;
+    if (d == NULL)
+        return;
+    for (struct dirent *e; (e = readdir(d)) != NULL;) {
+        int pid = atoi(e->d_name);
+        if (pid > 1 && getpgid(pid) != n->first && !is_called(n, pid))
+            kill(pid, number);
+    }
+    closedir(d);
+}
+
+static bool is_for_group(int number)
+{
+    return number == SIGTERM || number == SIGINT || number == SIGQUIT;
+}
+
+static void on_signal(struct init *n, int number)
+{
+    if (number == SIGCHLD || n->first <= 0 || n->ended)
+        return;
+    kill(is_for_group(number) ? -n->first : n->first, number);
+    if (!is_for_group(number))
+        return;
+    n->asked = number;
+    n->rest_ms = now_ms() + n->grace_ms / 2;
+}
+
+/* Its service has ended; what is left gets the rest of the grace, which kith-run ends, or a moment. */
+static void on_first_end(struct init *n, int status)
+{
+    n->ended = true;
+    n->status = status;
+    if (n->asked != 0 && n->rest_ms != NO_TIME)
+        tell_rest(n, n->asked);
+    else if (n->asked == 0)
+        kill(-1, SIGTERM);
+    n->until_ms = now_ms() + (n->asked != 0 ? n->grace_ms : LEFT_MS);
+}
+
+/* ---- calls ---- */
+
+static void end_call(struct call *c)
+{
+    if (c->pid > 0)
+        kill(c->pid, SIGTERM);
+    close(c->fd);
+    *c = (struct call){.fd = -1};
+}
+
+static void accept_call(struct init *n)
+{
+    int fd = accept4(n->listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+    for (int i = 0; i < CALLS_MAX && fd >= 0; i++) {
+        if (n->calls[i].fd < 0) {
+            n->calls[i] = (struct call){.fd = fd};
+            return;
+        }
+    }
+    if (fd >= 0)
+        close(fd);
+}
+
+static void read_call(struct call *c)
+{
+    static char packet[INIT_CALL_MAX + 1];
+    char room[CMSG_SPACE(3 * sizeof(int))];
+    struct iovec part = {.iov_base = packet, .iov_len = INIT_CALL_MAX};
+    struct msghdr message = {
+        .msg_iov = &part, .msg_iovlen = 1, .msg_control = room, .msg_controllen = sizeof room};
+    ssize_t got = recvmsg(c->fd, &message, MSG_CMSG_CLOEXEC);
+    if (got < 0 && (errno == EAGAIN || errno == EINTR))
+        return;
+    struct cmsghdr *head = got > 0 ? CMSG_FIRSTHDR(&message) : NULL;
+    int fds[3] = {-1, -1, -1};
+    if (head != NULL && head->cmsg_type == SCM_RIGHTS && head->cmsg_len == CMSG_LEN(sizeof fds))
+        memcpy(fds, CMSG_DATA(head), sizeof fds);
+    packet[got > 0 ? got : 0] = '\0';
+    if (got > 1 && packet[0] == INIT_CALL_RUN && c->pid == 0 && fds[2] >= 0)
+        c->pid = call_start(packet + 1, (size_t)got - 1, fds, c->fd);
+    else
+        end_call(c);
+    for (int i = 0; i < 3; i++)
+        if (fds[i] >= 0)
+            close(fds[i]);
+    if (c->pid < 0)
+        end_call(c);
+}
+
+/* ---- */
+
+/* False: nobody is left. */
+static bool reap(struct init *n)
+{
+    for (;;) {
+        int status;
+        pid_t pid = waitpid(-1, &status, WNOHANG);
+        if (pid <= 0)
+            return pid == 0;
+        if (pid == n->first)
+            on_first_end(n, status);
+        for (int i = 0; i < CALLS_MAX; i++) {
+            struct call *c = &n->calls[i];
+            if (c->fd >= 0 && c->pid == pid) {
+                c->pid = 0;
+                end_call(c);
+            }
+        }
+    }
+}
+
+static int wait_ms(struct init *n)
+{
+    int64_t now = now_ms(), at = n->rest_ms < n->until_ms ? n->rest_ms : n->until_ms;
+    if (at == NO_TIME)
+        return -1;
+    return at > now ? (int)(at - now) + 1 : 0;
+}
+
+/* All that has come: variables are told before the first call is made, which is to have them. */
+static void read_owner(struct init *n)
+{
+    static char packet[INIT_CALL_MAX + 1];
+    ssize_t got;
+    while ((got = recv(n->owner, packet, INIT_CALL_MAX, MSG_DONTWAIT)) > 0 &&
+           (packet[0] == INIT_CALL_SET || packet[0] == INIT_CALL_WORD)) {
+        packet[got] = '\0';
+        char *equals = strchr(packet, '=');
+        if (equals != NULL)
+            *equals = '\0';
+        if (equals == NULL ||
+            (packet[0] == INIT_CALL_WORD ? !sealed_words_add(packet + 1, equals + 1)
+                                         : setenv(packet + 1, equals + 1, /* overwrite= */ 1) != 0))
+            _exit(1);
+    }
+    if (got > 0)
+        n->told = packet[0];
+    else if (got == 0 || errno != EAGAIN)
+        n->told = INIT_CALL_ENDED;
+}
+
+/* Waits for what comes next, and does it. */
+static void turn(struct init *n)
+{
+    struct pollfd fds[CALLS_MAX + 3] = {
+        {.fd = n->signals, .events = POLLIN},
+        {.fd = n->listener, .events = POLLIN},
+        {.fd = n->told == 0 ? n->owner : -1, .events = POLLIN},
+    };
+    struct signalfd_siginfo s;
+    for (int i = 0; i < CALLS_MAX; i++)
+        fds[3 + i] = (struct pollfd){.fd = n->calls[i].fd, .events = POLLIN};
+    if (now_ms() >= n->rest_ms)
+        tell_rest(n, n->asked);
+    if (poll(fds, CALLS_MAX + 3, wait_ms(n)) < 0)
+        return;
+    while (read(n->signals, &s, sizeof s) == (ssize_t)sizeof s)
+        on_signal(n, (int)s.ssi_signo);
+    if (fds[2].revents != 0)
+        read_owner(n);
+    for (int i = 0; i < CALLS_MAX; i++)
+        if (fds[3 + i].revents != 0 && n->calls[i].fd >= 0)
+            read_call(&n->calls[i]);
+    if (fds[1].revents != 0)
+        accept_call(n);
+}
+
+/* Until the service's program is to start; what is to run before it is a call. */
+static void await_owner(struct init *n)
+{
+    while (n->told == 0) {
+        turn(n);
+        reap(n);
+    }
+}
+
+/* Serves calls for as long as the program runs. It has no exit signal, so the program's wait() does not see it. */
+static int leave_agent(struct init *n)
+{
+    long pid = syscall(SYS_clone, 0, NULL, NULL, NULL, NULL);
+    if (pid != 0)
+        return pid < 0;
+    prctl(PR_SET_PDEATHSIG, SIGKILL);
+    setsid();
+    close(n->owner);
+    for (;;) {
+        turn(n);
+        reap(n);
+    }
+}
+
+static int become_program(struct init *n, char **argv)
+{
+    if (leave_agent(n) == 0) {
+        call_tell(n->owner, (char[]){INIT_CALL_UP}, 1);
+        if (isatty(0))
+            ioctl(0, TIOCSCTTY, 0);
+        call_free_signals();
+        call_tell_failure(n->owner, sealed_words_exec(argv));
+        return 127;
+    }
+    call_tell_failure(n->owner, argv[0]);
+    return 127;
+}
+
+int init_run(char **argv, bool direct, long grace_ms)
+{
+    struct init n = {.listener = INIT_CALL_FD, .rest_ms = NO_TIME, .until_ms = NO_TIME};
+    sigset_t all;
+    sigfillset(&all);
+    sigprocmask(SIG_BLOCK, &all, NULL);
+    n.signals = signalfd(-1, &all, SFD_CLOEXEC | SFD_NONBLOCK);
+    n.grace_ms = grace_ms;
+    for (int i = 0; i < CALLS_MAX; i++)
+        n.calls[i].fd = -1;
+    fcntl(n.listener, F_SETFD, FD_CLOEXEC);
+    n.owner = accept4(n.listener, NULL, NULL, SOCK_CLOEXEC);
+    if (n.owner < 0)
+        return 1;
+    await_owner(&n);
+    /* By now runc has ended, and kith-run is the parent that this must not outlive. */
+    if (n.told != INIT_CALL_GO)
+        return 1;
+    prctl(PR_SET_PDEATHSIG, SIGKILL);
+    if (direct)
+        return become_program(&n, argv);
+    n.first = start(argv, n.owner);
+    if (n.first < 0)
+        return 127;
+    while (reap(&n) && now_ms() < n.until_ms)
+        turn(&n);
+    call_tell_end(n.owner, n.status);
+    return WIFEXITED(n.status) ? WEXITSTATUS(n.status) : 128 + WTERMSIG(n.status);
+}

@@ -1,0 +1,158 @@
+#include "workload/runner/init/init_commands.h"
+
+#include "workload/runner/init/sealed_words.h"
+#include "workload/runtime/init_call.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+
+#define ARGS_MAX 256
+
+void call_tell(int fd, const void *packet, size_t len)
+{
+    ssize_t ignored = send(fd, packet, len, MSG_NOSIGNAL | MSG_DONTWAIT);
+    (void)ignored;
+}
+
+void call_tell_end(int fd, int status)
+{
+    struct init_call_end end = {.kind = INIT_CALL_ENDED};
+    if (WIFSIGNALED(status))
+        end.signal = (uint8_t)WTERMSIG(status);
+    else
+        end.status = (uint8_t)WEXITSTATUS(status);
+    call_tell(fd, &end, sizeof end);
+}
+
+void call_tell_failure(int failure, const char *program)
+{
+    char text[512] = {INIT_CALL_FAILED};
+    int len = snprintf(text + 1, sizeof text - 1, "%s: %s", program, strerror(errno));
+    ssize_t ignored =
+        write(failure, text, 1 + ((size_t)len < sizeof text - 1 ? (size_t)len : sizeof text - 2));
+    (void)ignored;
+}
+
+void call_free_signals(void)
+{
+    sigset_t none;
+    for (int s = 1; s < NSIG; s++)
+        signal(s, SIG_DFL);
+    sigemptyset(&none);
+    sigprocmask(SIG_SETMASK, &none, NULL);
+}
+
+pid_t call_parent(pid_t pid)
+{
+    char path[32], text[512] = "";
+    int parent = 0;
+    snprintf(path, sizeof path, "/proc/%d/stat", (int)pid);
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    ssize_t got = fd >= 0 ? read(fd, text, sizeof text - 1) : 0;
+    if (fd >= 0)
+        close(fd);
+    const char *name_end =
+        got > 0 ? strrchr(text, ')') : NULL; /* the name may have anything in it */
+    return name_end != NULL && sscanf(name_end + 1, " %*c %d", &parent) == 1 ? parent : 0;
+}
+
+/* Whoever they leave behind becomes a child in turn. */
+static void kill_children(void)
+{
+    DIR *d = opendir("/proc");
+    for (struct dirent *e; d != NULL && (e = readdir(d)) != NULL;) {
+        int pid = atoi(e->d_name);
+        if (pid > 1 && call_parent(pid) == getpid())
+            kill(pid, SIGKILL);
+    }
+    if (d != NULL)
+        closedir(d);
+}
+
+static _Noreturn void become(char **argv, const int fds[3], int failure)
+{
+    for (int i = 0; i < 3; i++)
+        dup2(fds[i], i);
+    setsid();
+    if (isatty(0)) {
+        ioctl(0, TIOCSCTTY, 0);
+        setenv("TERM", "xterm", /* overwrite= */ 0);
+    }
+    call_free_signals();
+    call_tell_failure(failure, sealed_words_exec(argv));
+    _exit(127);
+}
+
+/* Until the program has ended, or this is told to end; then until nobody is left. */
+static void supervise(pid_t program, int fd)
+{
+    static const struct timespec look = {.tv_nsec = 10 * 1000 * 1000};
+    sigset_t all;
+    bool over = false;
+    sigfillset(&all);
+    for (;;) {
+        int status;
+        pid_t pid = waitpid(-1, &status, WNOHANG);
+        if (pid < 0)
+            return;
+        if (pid == program) {
+            call_tell_end(fd, status);
+            over = true;
+        }
+        if (pid > 0)
+            continue;
+        if (over)
+            kill_children();
+        int got = sigtimedwait(&all, /* info= */ NULL, over ? &look : NULL);
+        over = over || got == SIGTERM;
+    }
+}
+
+static _Noreturn void run(char **argv, const int fds[3], int fd)
+{
+    char text[512];
+    int failure[2];
+    prctl(PR_SET_CHILD_SUBREAPER, 1);
+    pid_t program = pipe2(failure, O_CLOEXEC) == 0 ? fork() : -1;
+    if (program == 0)
+        become(argv, fds, failure[1]);
+    if (program < 0) {
+        call_tell_failure(fd, argv[0]);
+        _exit(1);
+    }
+    close(failure[1]);
+    for (int i = 0; i < 3; i++)
+        close(fds[i]);
+    for (int i = 0; i < 3; i++) /* a pipe ends with the program */
+        close(i);
+    ssize_t got = read(failure[0], text, sizeof text);
+    call_tell(fd, got > 0 ? text : (char[]){INIT_CALL_UP}, got > 0 ? (size_t)got : 1);
+    if (got <= 0)
+        supervise(program, fd);
+    _exit(0);
+}
+
+pid_t call_start(char *words, size_t len, const int fds[3], int fd)
+{
+    char *argv[ARGS_MAX + 1];
+    int n = 0;
+    for (char *at = words; at < words + len && n < ARGS_MAX; at += strlen(at) + 1)
+        argv[n++] = at;
+    argv[n] = NULL;
+    pid_t pid = n > 0 ? fork() : -1;
+    if (pid == 0)
+        run(argv, fds, fd);
+    return pid;
+}

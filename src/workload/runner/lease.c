@@ -1,0 +1,71 @@
+#include "workload/runner/lease.h"
+#include "core/wire/effect.h"
+#include "lib/base/arena.h"
+#include "lib/os/clock.h"
+#include "workload/runtime/rundir.h"
+#include <sys/timerfd.h>
+#include <unistd.h>
+
+/* Setting the time also takes back that the last one is over. */
+static bool wait_until(struct run_lease_watch *l, kith_time until_us)
+{
+    struct itimerspec at = {
+        .it_value = {.tv_sec = until_us / KITH_SEC, .tv_nsec = until_us % KITH_SEC * 1000}};
+    l->until_us = until_us;
+    return timerfd_settime(l->fd, TFD_TIMER_ABSTIME, &at, NULL) == 0;
+}
+
+static bool wait_unlimited(struct run_lease_watch *l)
+{
+    l->unlimited = true;
+    return wait_until(l, clock_boot_us() + RUN_LEASE_POLL);
+}
+
+bool run_lease_begin(struct run_lease_watch *l, kith_time until_us)
+{
+    *l = (struct run_lease_watch){.fd = -1};
+    if (until_us == 0)
+        return true;
+    l->fd = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK);
+    return l->fd >= 0 &&
+           (until_us == LEASE_UNLIMITED ? wait_unlimited(l) : wait_until(l, until_us));
+}
+
+/* As kithd last wrote it; 0: it did not. */
+static kith_time read_until(const char *dir)
+{
+    struct arena mem = {0};
+    struct run_lease lease;
+    struct wire_error err;
+    struct bytes content = rundir_read(dir, "lease", &mem);
+    bool known = content.len > 0 && run_lease_decode(&lease, content, &mem, &err) == 0;
+    kith_time until_us = known ? lease.until_us : 0;
+    arena_deinit(&mem);
+    return until_us;
+}
+
+enum run_lease_due run_lease_look(struct run_lease_watch *l, const char *dir, kith_time grace_us)
+{
+    kith_time now_us = clock_boot_us(), until_us = l->over ? 0 : read_until(dir);
+    if (now_us < l->until_us)
+        return RUN_LEASE_GOES_ON;
+    if (until_us == LEASE_UNLIMITED || (l->unlimited && until_us == 0)) {
+        wait_unlimited(l);
+        return RUN_LEASE_GOES_ON;
+    }
+    if (l->unlimited) /* the grace counts from the end of the lease, not from now */
+        l->until_us = until_us;
+    l->unlimited = false;
+    if (until_us > now_us) {
+        wait_until(l, until_us);
+        return RUN_LEASE_GOES_ON;
+    }
+    if (!l->over && now_us < l->until_us + grace_us) {
+        l->over = true;
+        wait_until(l, l->until_us + grace_us);
+        return RUN_LEASE_OVER;
+    }
+    l->over = true;
+    wait_until(l, now_us + KITH_SEC); /* until nothing is left */
+    return RUN_LEASE_KILL;
+}

@@ -1,0 +1,375 @@
+#include "workload/runner/mounts.h"
+
+#include "lib/base/own_user.h"
+#include "lib/base/volume_names.h"
+#include "workload/runner/child.h"
+#include "workload/runner/handover.h"
+#include "workload/runner/tool.h"
+#include "workload/runner/volume.h"
+#include "workload/runtime/beneath.h"
+#include "workload/runtime/procenv.h"
+#include "workload/runtime/rundir.h"
+#include "workload/runtime/storage_layout.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/mount.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define STAGING "mounts"
+
+struct preparation {
+    const struct mounts_order *order;
+    struct arena *mem;
+    unsigned staged; /* entries on the staging tmpfs */
+    int slot;        /* its data directory; -1: no mount has needed it yet */
+};
+
+static int fail(const struct preparation *p, int rc, const char *what, const char *path)
+{
+    snprintf(p->order->why, p->order->why_size, "%s %s: %s", what, path, strerror(errno));
+    return rc;
+}
+
+/* A new name on the staging tmpfs, which is mounted on first use. NULL with errno. */
+static char *stage(struct preparation *p)
+{
+    char *dir = arena_printf(p->mem, "%s/" STAGING, p->order->box);
+    if (p->staged == 0 && (mkdir(dir, 0700) != 0 ||
+                           mount("kith", dir, "tmpfs", MS_NOSUID | MS_NODEV, "mode=0700") != 0))
+        return NULL;
+    return arena_printf(p->mem, "%s/%u", dir, p->staged++);
+}
+
+static const char *bind_options(bool read_only)
+{
+    return read_only ? "rbind,ro,rro" : "rbind"; /* rro: also the mounts below it */
+}
+
+/* Mounts what `fd` is on the staging tmpfs, where nobody can replace it before runc opens m->source. Closes fd. */
+static int pin(struct preparation *p, int fd, struct container_mount *m)
+{
+    struct stat st;
+    char *point = fstat(fd, &st) == 0 ? stage(p) : NULL;
+    int rc = 0;
+    if (point == NULL ||
+        (S_ISDIR(st.st_mode) ? mkdir(point, 0700) : mknod(point, S_IFREG | 0600, 0)) != 0 ||
+        mount(arena_printf(p->mem, "/proc/self/fd/%d", fd), point, NULL, MS_BIND | MS_REC, NULL) !=
+            0)
+        rc = fail(p, CHILD_HOST, "cannot mount", arena_str(p->mem, m->at));
+    m->source = point;
+    close(fd);
+    return rc;
+}
+
+/* Replaces m->source by what is at `subpath` below it. */
+static int narrow(struct preparation *p, struct container_mount *m, struct bytes subpath)
+{
+    const char *path = arena_str(p->mem, subpath);
+    int fd = beneath_open_in(m->source, path, O_PATH, BENEATH_INSIDE);
+    return fd >= 0 ? pin(p, fd, m) : fail(p, CHILD_WRONG, "cannot open the subpath", path);
+}
+
+/* ---- volumes ---- */
+
+static int open_slot(struct preparation *p)
+{
+    const char *dir = arena_str(p->mem, p->order->intent->data_dir);
+    int rc = p->slot >= 0 ? 0 : child_make_root_directory(dir, p->order->why, p->order->why_size);
+    if (rc != 0 || p->slot >= 0)
+        return rc;
+    p->slot = open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    return p->slot >= 0 ? 0 : fail(p, CHILD_HOST, "cannot open", dir);
+}
+
+static int fail_volume(const struct preparation *p, struct bytes at)
+{
+    if (errno != ELOOP && errno != ENOTDIR)
+        return fail(p, CHILD_HOST, "cannot open the volume for", arena_str(p->mem, at));
+    snprintf(p->order->why, p->order->why_size,
+             "the volume for " BYTES_FMT " is behind a symbolic link or a file in " BYTES_FMT
+             ": remove that, or mount another path",
+             BYTES_ARG(at), BYTES_ARG(p->order->intent->data_dir));
+    return CHILD_WRONG;
+}
+
+/* Other services may use a `shared` volume. It changes its owner only for a writer that has a user id of its own. */
+static int mount_volume(struct preparation *p, int files, bool shared, bool read_only,
+                        struct container_mount *m)
+{
+    const struct container_user *who = p->order->user;
+    int rc = shared && (read_only || !own_user_is(who->uid))
+                 ? 0
+                 : handover_run(files, arena_str(p->mem, m->at), who->uid, who->gid, p->order->why,
+                                p->order->why_size);
+    if (rc == 0)
+        return pin(p, files, m);
+    close(files);
+    return rc;
+}
+
+/* Closes `dir`, which may be -1 with errno. */
+static int use_volume(struct preparation *p, const struct mount_spec *spec, int dir,
+                      struct container_mount *m)
+{
+    const char *at = arena_str(p->mem, spec->at);
+    int files =
+        dir >= 0 ? beneath_open(dir, STORAGE_VOLUME_FILES, O_RDONLY | O_DIRECTORY, BENEATH_NO_LINKS)
+                 : -1;
+    int rc = files < 0 ? fail_volume(p, spec->at) : 0;
+    if (rc == 0 && !spec->no_copy && !spec->subpath.len &&
+        volume_fill(dir, files, p->order->root, at) != 0) {
+        rc = fail(p, CHILD_HOST, "cannot copy the image's files into the volume for", at);
+        close(files);
+    }
+    if (rc == 0)
+        rc = mount_volume(p, files, spec->kind == MOUNT_KIND_VOLUME, spec->read_only, m);
+    if (dir >= 0)
+        close(dir);
+    return rc;
+}
+
+/* ---- by kind ---- */
+
+static int prepare_volume(struct preparation *p, const struct mount_spec *spec,
+                          struct container_mount *m)
+{
+    const char *dir =
+        procenv_data_dir(p->mem, p->order->data, bytes_str(VOLUMES_SERVICE), spec->volume);
+    errno = EINVAL;
+    if (dir == NULL)
+        return fail(p, CHILD_WRONG, "no volume for", arena_str(p->mem, spec->at));
+    if (access(arena_printf(p->mem, "%s/" STORAGE_VOLUME_FILES, dir), F_OK) != 0) {
+        snprintf(
+            p->order->why, p->order->why_size,
+            "the volume for " BYTES_FMT
+            " is missing from this host's disk (%s): restore it, or start without its data by `kith volume move --empty`",
+            BYTES_ARG(spec->at), dir);
+        return CHILD_WRONG;
+    }
+    return use_volume(p, spec, open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC), m);
+}
+
+static int prepare_slot(struct preparation *p, const struct mount_spec *spec,
+                        struct container_mount *m)
+{
+    /* The prefix keeps these apart from `data:` volumes, which are named by their mount points. */
+    const char *name = arena_printf(p->mem, "@" BYTES_FMT, BYTES_ARG(spec->volume));
+    errno = EINVAL;
+    int rc =
+        volume_name_ok(spec->volume) ? open_slot(p) : fail(p, CHILD_WRONG, "cannot create", name);
+    if (rc != 0)
+        return rc;
+    if (mkdirat(p->slot, name, 0700) != 0 && errno != EEXIST)
+        return fail_volume(p, spec->at);
+    int dir = beneath_open(p->slot, name, O_RDONLY | O_DIRECTORY, BENEATH_NO_LINKS);
+    if (dir >= 0 && mkdirat(dir, STORAGE_VOLUME_FILES, 0755) != 0 && errno != EEXIST) {
+        rc = fail_volume(p, spec->at);
+        close(dir);
+        return rc;
+    }
+    return use_volume(p, spec, dir, m);
+}
+
+/* An entry of `volumes`: a path of the host, or a directory that is kept with the slot. */
+static int prepare_path(struct preparation *p, const struct volume_spec *spec,
+                        struct container_mount *m)
+{
+    *m = (struct container_mount){spec->at, "bind", arena_str(p->mem, spec->host),
+                                  bind_options(spec->read_only)};
+    if (spec->host.len > 0 && access(m->source, F_OK) != 0) {
+        snprintf(p->order->why, p->order->why_size, "this host has no %s", m->source);
+        return CHILD_HOST;
+    }
+    int rc = spec->host.len > 0 ? 0 : open_slot(p);
+    if (rc != 0 || spec->host.len > 0)
+        return rc;
+    int fd = volume_open_data(p->slot, p->order->root, arena_str(p->mem, spec->at), p->order->user,
+                              p->mem);
+    return fd >= 0 ? mount_volume(p, fd, /* shared= */ false, spec->read_only, m)
+                   : fail_volume(p, spec->at);
+}
+
+static int prepare_host(struct preparation *p, const struct mount_spec *spec,
+                        struct container_mount *m)
+{
+    char *path = arena_str(p->mem, spec->host);
+    m->source = path;
+    if (spec->options.len > 0)
+        m->options = arena_printf(p->mem, "%s," BYTES_FMT, m->options, BYTES_ARG(spec->options));
+    if (access(path, F_OK) == 0)
+        return 0;
+    if (spec->must_exist) {
+        snprintf(p->order->why, p->order->why_size, "this host has no %s", path);
+        return CHILD_HOST;
+    }
+    if (tool_wait((char *[]){"mkdir", "-p", "--", path, NULL}, NULL, 0) == 0)
+        return 0;
+    char *missing = arena_printf(p->mem, "%s", path);
+    /* For errno: where the path ends, the system call fails as the program did. */
+    while (mkdir(missing, 0755) != 0 && errno == ENOENT && strrchr(missing, '/') > missing)
+        *strrchr(missing, '/') = '\0';
+    return fail(p, CHILD_HOST, "cannot create", path);
+}
+
+/* The files get the present time: the archive has none, so that its digest depends on the contents alone. */
+static int unpack(struct preparation *p, const struct mount_spec *spec, char *dir)
+{
+    char *blob = storage_blob_path(p->mem, p->order->data, spec->content);
+    char *incoming = arena_printf(p->mem, "%s.new", dir);
+    char *argv[] = {"tar",    "--extract", "--touch",     "--numeric-owner", "--force-local",
+                    "--file", blob,        "--directory", incoming,          NULL};
+    if (!rundir_make(p->order->content, 0700))
+        return fail(p, CHILD_HOST, "cannot create", p->order->content);
+    if (access(incoming, F_OK) == 0)
+        tool_remove(incoming);
+    if (access(blob, R_OK) != 0 || mkdir(incoming, 0755) != 0)
+        return fail(p, CHILD_HOST, "cannot unpack", blob);
+    if (tool_wait(argv, NULL, 0) != 0) {
+        snprintf(p->order->why, p->order->why_size, "tar could not unpack the files for " BYTES_FMT,
+                 BYTES_ARG(spec->at));
+        return CHILD_HOST;
+    }
+    /* A power loss must not leave a kept directory with empty files. */
+    int fd = open(incoming, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int rc = fd < 0 || syncfs(fd) != 0 || rename(incoming, dir) != 0
+                 ? fail(p, CHILD_HOST, "cannot unpack", blob)
+                 : 0;
+    if (fd >= 0)
+        close(fd);
+    return rc;
+}
+
+static int prepare_content(struct preparation *p, const struct mount_spec *spec,
+                           struct container_mount *m)
+{
+    char *dir = arena_printf(p->mem, "%s/%td", p->order->content,
+                             spec - p->order->intent->container.mounts);
+    m->source = dir;
+    return access(dir, F_OK) == 0 ? 0 : unpack(p, spec, dir);
+}
+
+/* The subpath has been mounted, so this does not follow a link out of the archive. */
+static int set_owner(const struct preparation *p, const struct mount_spec *spec, const char *path)
+{
+    if (((spec->uid || spec->gid) && chown(path, spec->uid, spec->gid) != 0) ||
+        (spec->mode && chmod(path, spec->mode & 0777) != 0))
+        return fail(p, CHILD_HOST, "cannot set the owner of", arena_str(p->mem, spec->at));
+    return 0;
+}
+
+static int prepare_secret(struct preparation *p, const struct mount_spec *spec,
+                          struct container_mount *m)
+{
+    const struct run_secrets *all = p->order->secrets;
+    const struct run_secret *secret = NULL;
+    for (uint32_t i = 0; i < all->secrets_n; i++)
+        if (bytes_equal(all->secrets[i].use.name, spec->secret))
+            secret = &all->secrets[i];
+    errno = ENOKEY;
+    char *path = secret != NULL ? stage(p) : NULL;
+    if (path == NULL ||
+        rundir_write(arena_printf(p->mem, "%s/" STAGING, p->order->box), strrchr(path, '/') + 1,
+                     secret->value, /* sync= */ false) != 0 ||
+        chmod(path, 0444) != 0)
+        return fail(p, CHILD_HOST, "cannot provide the secret", arena_str(p->mem, spec->secret));
+    m->source = path;
+    m->options = "bind,ro,nosuid,nodev";
+    return 0;
+}
+
+static int prepare_one(struct preparation *p, const struct mount_spec *spec,
+                       struct container_mount *m)
+{
+    const char *options = arena_printf(p->mem, "%s%s" BYTES_FMT, spec->read_only ? "ro" : "rw",
+                                       spec->options.len > 0 ? "," : "", BYTES_ARG(spec->options));
+    int rc = 0;
+    *m = (struct container_mount){
+        .at = spec->at, .type = "bind", .options = bind_options(spec->read_only)};
+    switch (spec->kind) {
+    case MOUNT_KIND_VOLUME:
+        rc = prepare_volume(p, spec, m);
+        break;
+    case MOUNT_KIND_SLOT:
+        rc = prepare_slot(p, spec, m);
+        break;
+    case MOUNT_KIND_HOST:
+        return prepare_host(p, spec, m);
+    case MOUNT_KIND_CONTENT:
+        rc = prepare_content(p, spec, m);
+        break;
+    case MOUNT_KIND_SECRET:
+        rc = prepare_secret(p, spec, m);
+        break;
+    case MOUNT_KIND_TMPFS:
+        *m = (struct container_mount){spec->at, "tmpfs", "tmpfs",
+                                      arena_printf(p->mem, "noexec,nosuid,nodev,%s", options)};
+        return 0;
+    case MOUNT_KIND_DEVICE:
+        *m = (struct container_mount){spec->at, arena_str(p->mem, spec->type),
+                                      arena_str(p->mem, spec->host), options};
+        return 0;
+    }
+    if (rc == 0 && spec->subpath.len > 0)
+        rc = narrow(p, m, spec->subpath);
+    if (rc == 0 && (spec->kind == MOUNT_KIND_CONTENT || spec->kind == MOUNT_KIND_SECRET))
+        rc = set_owner(p, spec, m->source);
+    return rc;
+}
+
+static int prepare_hostname(struct preparation *p, struct container_mount *m)
+{
+    struct bytes line = bytes_str(
+        arena_printf(p->mem, BYTES_FMT "\n", BYTES_ARG(p->order->intent->container.hostname)));
+    const char *dir = arena_printf(p->mem, "%s/" CONTAINER_ETC, p->order->box);
+    *m = (struct container_mount){bytes_str("/etc/hostname"), "bind",
+                                  arena_printf(p->mem, "%s/hostname", dir),
+                                  p->order->intent->container.read_only ? "bind,ro" : "bind"};
+    if (rundir_write(dir, "hostname", line, /* sync= */ false) != 0 || chmod(m->source, 0644) != 0)
+        return fail(p, CHILD_HOST, "cannot write", m->source);
+    return 0;
+}
+
+/* ---- all of them ---- */
+
+/* A mount point is longer than those above it. Stable, so that the later of two equal ones wins. */
+static void sort_outer_first(struct container_mount *all, uint32_t n)
+{
+    for (uint32_t i = 1; i < n; i++) {
+        struct container_mount m = all[i];
+        uint32_t at = i;
+        for (; at > 0 && all[at - 1].at.len > m.at.len; at--)
+            all[at] = all[at - 1];
+        all[at] = m;
+    }
+}
+
+int mounts_prepare(const struct mounts_order *o, const struct container_mount **ret,
+                   uint32_t *ret_n)
+{
+    const struct container_spec *spec = &o->intent->container;
+    struct preparation p = {.order = o, .mem = o->mem, .slot = -1};
+    struct container_mount *all =
+        arena_array(o->mem, 1 + spec->volumes_n + spec->mounts_n, sizeof *all);
+    uint32_t order[CONTAINER_SPEC_VOLUMES_MAX_ITEMS], n = 0;
+    int rc = spec->hostname.len > 0 ? prepare_hostname(&p, &all[n++]) : 0;
+    container_volume_order(spec, order); /* the outer one is filled before one is made in it */
+    for (uint32_t i = 0; rc == 0 && i < spec->volumes_n; i++)
+        rc = prepare_path(&p, &spec->volumes[order[i]], &all[n++]);
+    for (uint32_t i = 0; rc == 0 && i < spec->mounts_n; i++)
+        rc = prepare_one(&p, &spec->mounts[i], &all[n++]);
+    if (p.slot >= 0)
+        close(p.slot);
+    sort_outer_first(all, n);
+    *ret = all;
+    *ret_n = n;
+    return rc;
+}
+
+void mounts_release(const char *box, struct arena *mem)
+{
+    umount2(arena_printf(mem, "%s/" STAGING, box), MNT_DETACH);
+}

@@ -1,0 +1,35 @@
+#ifndef KITH_RUNNER_MOUNTS_H
+#define KITH_RUNNER_MOUNTS_H
+/*
+ * Prepares the mounts of a container on this host, and lists them for its configuration.
+ *
+ * An empty volume is filled with what the image has at its mount point, as with Docker. A named volume is never created
+ * here: if its directory is missing, the container does not start.
+ *
+ * A container controls the files in its volumes. A subpath is therefore opened without leaving the volume and mounted
+ * by its descriptor, on a tmpfs that only kith-run's mount namespace has.
+ */
+#include "workload/runtime/container.h"
+
+struct mounts_order {
+    const struct run_intent *intent; /* mount_spec.volume has the id of a named volume */
+    const struct run_secrets *secrets;
+    const struct container_user *user;
+    const char *data; /* the daemon's directory */
+    const char *box;  /* the container's directory */
+    const char *root; /* its files, mounted */
+    const char
+        *content; /* where shipped files are unpacked: they last as long as its writable layer */
+    struct arena *mem;
+    char *why;
+    size_t why_size;
+};
+
+/* The caller is in its own mount namespace. 0 with the list in mem, or as child_start(). */
+int mounts_prepare(const struct mounts_order *o, const struct container_mount **ret,
+                   uint32_t *ret_n);
+
+/* Unmounts what mounts_prepare() mounted, before the container's directory is removed. */
+void mounts_release(const char *box, struct arena *mem);
+
+#endif

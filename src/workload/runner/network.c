@@ -1,0 +1,198 @@
+#include "workload/runner/network.h"
+
+#include "core/network/network_range.h"
+#include "lib/os/procfs.h"
+#include "workload/runner/child.h"
+#include "workload/runtime/container.h"
+#include "workload/runtime/netdev.h"
+#include "workload/runtime/portmap.h"
+#include "workload/runtime/resolv_conf.h"
+#include "workload/runtime/rundir.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/rtnetlink.h>
+#include <linux/veth.h>
+#include <sched.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define INSIDE "eth0"
+
+static int open_namespace(void)
+{
+    return open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC);
+}
+
+/* Its inner end is created in the namespace, because moving a link is slow. */
+static int add_pair(struct netlink *n, const char *name, const struct network_start *net, int netns)
+{
+    netdev_begin(n, RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL, name);
+    netlink_put_u32(n, IFLA_GROUP, net->group);
+    netlink_put_u32(n, IFLA_MTU, net->mtu);
+    size_t info = netlink_nest(n, IFLA_LINKINFO);
+
+    netlink_put_str(n, IFLA_INFO_KIND, "veth");
+    size_t data = netlink_nest(n, IFLA_INFO_DATA), peer = netlink_nest(n, VETH_INFO_PEER);
+
+    buf_append(&n->request, &(struct ifinfomsg){0}, sizeof(struct ifinfomsg));
+    netlink_put_str(n, IFLA_IFNAME, INSIDE);
+    netlink_put_u32(n, IFLA_MTU, net->mtu);
+    netlink_put_u32(n, IFLA_NET_NS_FD, (uint32_t)netns);
+    netlink_nest_end(n, peer);
+    netlink_nest_end(n, data);
+    netlink_nest_end(n, info);
+    return netlink_call(n, /* visit= */ NULL, /* arg= */ NULL);
+}
+
+static int set_up_outside(const struct network_start *net, int netns)
+{
+    char name[sizeof NETDEV_VETH "01234567"];
+    struct netlink n;
+    int error = netlink_open(&n, NETLINK_ROUTE, /* groups= */ 0);
+
+    snprintf(name, sizeof name, NETDEV_VETH "%08x", net->address);
+    if (!error)
+        error = add_pair(&n, name, net, netns);
+    /* Unsent data keep the namespace of the previous container with this address, and its pair. */
+    if (error == EEXIST && !(error = netdev_delete(&n, name)))
+        error = add_pair(&n, name, net, netns);
+    if (!error)
+        error = netdev_prepare(name);
+    if (!error)
+        error = netdev_up(&n, name, /* mtu= */ 0);
+    if (!error)
+        error = netdev_add_address(&n, name, block_gateway(net->address), net->address);
+    netlink_close(&n);
+    return error;
+}
+
+static int set_up_inside(const struct network_start *net)
+{
+    struct netdev_route out = {.link = INSIDE, .gateway = block_gateway(net->address)};
+    struct netlink n;
+    int error = netlink_open(&n, NETLINK_ROUTE, /* groups= */ 0);
+
+    if (!error)
+        error = netdev_up(&n, "lo", /* mtu= */ 0);
+    if (!error && net->address) {
+        (void)netdev_sysctl("1", "ipv6/conf/" INSIDE "/disable_ipv6");
+        error = netdev_up(&n, INSIDE, /* mtu= */ 0);
+    }
+    if (!error && net->address)
+        error = netdev_add_address(&n, INSIDE, net->address, net->address);
+    if (!error && net->address)
+        error = netdev_route(&n, &out, /* add= */ true);
+    netlink_close(&n);
+    return error;
+}
+
+/* This process enters the new namespace twice, and is back in the host's when it returns 0. */
+static int create(const struct network_start *net, int *ret_fd)
+{
+    int host = open_namespace(), error = 0;
+
+    if (host < 0 || unshare(CLONE_NEWNET) != 0 || (*ret_fd = open_namespace()) < 0 ||
+        setns(host, CLONE_NEWNET) != 0)
+        error = errno;
+    if (!error && net->address)
+        error = set_up_outside(net, *ret_fd);
+    if (!error)
+        error = setns(*ret_fd, CLONE_NEWNET) != 0 ? errno : set_up_inside(net);
+    if (host >= 0 && setns(host, CLONE_NEWNET) != 0 && !error)
+        error = errno;
+    if (host >= 0)
+        close(host);
+    return error;
+}
+
+static int join(const struct network_start *net, const char *data, int *ret_fd, struct arena *mem)
+{
+    struct run_state owner;
+
+    if (!rundir_state(arena_printf(mem, "%s/run/%s", data, ulid_text(&net->joined).s), &owner, mem))
+        return ESRCH;
+    *ret_fd = open(arena_printf(mem, "/proc/%u/ns/net", owner.pid), O_RDONLY | O_CLOEXEC);
+    /* Checked afterwards, because the pid may belong to another process by now. */
+    return *ret_fd >= 0 && procfs_start_time((pid_t)owner.pid) == owner.start ? 0 : ESRCH;
+}
+
+static int write_resolv_conf(struct container_network *ret, const struct network_start *net,
+                             const char *data, const char *dir, struct arena *mem)
+{
+    struct buf host = {0}, text = {0};
+
+    if (!resolv_conf_is_own(net)) {
+        ret->resolv_conf = arena_printf(mem, "%s/" RESOLV_CONF_COPY, data);
+        return resolv_conf_follow(data, /* create= */ true);
+    }
+    dir = arena_printf(mem, "%s/" CONTAINER_ETC, dir);
+    ret->resolv_conf = arena_printf(mem, "%s/resolv.conf", dir);
+    ret->owns_resolv_conf = true;
+    resolv_conf_read(&host);
+    resolv_conf_write(&text, net, buf_bytes(&host));
+    int error = rundir_write(dir, "resolv.conf", buf_bytes(&text), /* sync= */ false) != 0 ||
+                        chmod(ret->resolv_conf, 0644) != 0
+                    ? errno
+                    : 0;
+
+    buf_deinit(&host);
+    buf_deinit(&text);
+    return error;
+}
+
+int network_open(struct container_network *ret, const struct run_intent *intent, const char *data,
+                 const char *dir, struct arena *mem, char *why, size_t why_size)
+{
+    const struct network_start *net = &intent->network;
+    const char *what = "write the container's resolv.conf";
+
+    *ret = (struct container_network){.fd = -1};
+    int error = write_resolv_conf(ret, net, data, dir, mem);
+
+    if (!error && net->mode == NETWORK_MODE_SERVICE) {
+        what = "join the network of the other container";
+        error = join(net, data, &ret->fd, mem);
+    } else if (!error && net->mode != NETWORK_MODE_HOST) {
+        what = "create the container's network namespace";
+        error = create(net, &ret->fd);
+    }
+    if (error) {
+        snprintf(why, why_size, "cannot %s: %s", what, strerror(error));
+        if (ret->fd >= 0)
+            close(ret->fd);
+        return CHILD_HOST;
+    }
+    if (ret->fd >= 0)
+        ret->netns = arena_printf(mem, "/proc/%d/fd/%d", (int)getpid(), ret->fd);
+    return 0;
+}
+
+void network_close(struct container_network *n)
+{
+    if (n->netns != NULL)
+        close(n->fd);
+    n->netns = NULL;
+}
+
+int network_confine(const struct run_intent *intent, struct confined *process, pid_t container,
+                    char *why, size_t why_size)
+{
+    const struct network_start *net = &intent->network;
+
+    if (!net->mark || geteuid() != 0) /* without root this host has no private networks */
+        return 0;
+    bool marked =
+        (process == NULL || confine_make_unified(process, ulid_text(&intent->instance).s) == 0) &&
+        portmap_mark_sockets(process != NULL ? process->unified : NULL, container, net->mark) == 0;
+
+    if (marked || !net->mark_required)
+        return 0;
+    snprintf(
+        why, why_size,
+        "this host cannot keep it out of the private networks of other stacks; mount cgroup2 and "
+        "allow BPF, or give it a private network");
+    return CHILD_HOST;
+}

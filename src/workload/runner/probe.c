@@ -1,0 +1,134 @@
+#include "workload/runner/probe.h"
+
+#include "core/wire/image_reference.h"
+#include "daemon/transfer/program.h"
+#include "workload/runner/cdi.h"
+#include "workload/runner/child.h"
+#include "workload/runner/devices.h"
+#include "workload/runner/fetch.h"
+#include "workload/runner/network.h"
+#include "workload/runtime/procenv.h"
+#include "workload/runtime/rundir.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+struct probe_run {
+    struct run_intent intent;
+    struct fetch_order order;
+    struct arena mem;
+    char why[RUNDIR_REPORT_MAX];
+};
+
+static int lacks(struct probe_run *p, const char *what)
+{
+    snprintf(p->why, sizeof p->why, "this host has no %s", what);
+    return CHILD_HOST;
+}
+
+static bool is_program(struct probe_run *p, const char *name)
+{
+    if (strchr(name, '/') != NULL)
+        return access(name, X_OK) == 0;
+    char *places = arena_printf(&p->mem, "%s", getenv("PATH") != NULL ? getenv("PATH") : "");
+    for (const char *place; (place = strsep(&places, ":")) != NULL;)
+        if (access(arena_printf(&p->mem, "%s/%s", place, name), X_OK) == 0)
+            return true;
+    return false;
+}
+
+static int fetch(struct probe_run *p, struct bytes reference)
+{
+    struct image image;
+    p->order.reference = reference;
+    p->order.login = p->intent.login;
+    return fetch_image(&image, &p->order, &p->mem, p->why, sizeof p->why);
+}
+
+static int need_path(struct probe_run *p, struct bytes path)
+{
+    const char *text = arena_str(&p->mem, path);
+    return path.len == 0 || access(text, F_OK) == 0 ? 0 : lacks(p, text);
+}
+
+static int probe_container(struct probe_run *p)
+{
+    const struct container_spec *spec = &p->intent.container;
+    struct container_plan plan = {0};
+    struct container_user who = {0};
+    int rc = geteuid() != 0          ? lacks(p, "kithd that runs as root")
+             : is_program(p, "runc") ? 0
+                                     : lacks(p, "runc");
+    for (uint32_t i = 0; rc == 0 && i < spec->volumes_n; i++)
+        rc = need_path(p, spec->volumes[i].host);
+    for (uint32_t i = 0; rc == 0 && i < spec->mounts_n; i++)
+        if (spec->mounts[i].kind == MOUNT_KIND_HOST && spec->mounts[i].must_exist)
+            rc = need_path(p, spec->mounts[i].host);
+    if (rc == 0)
+        rc = devices_find(spec, &plan.devices, &plan.devices_n, &p->mem, p->why, sizeof p->why);
+    if (rc == 0)
+        rc = cdi_apply(spec, &plan, &who, &p->mem, p->why, sizeof p->why);
+    return rc != 0 ? rc : fetch(p, image_reference_of(spec, &p->mem));
+}
+
+static int probe_program(struct probe_run *p)
+{
+    struct child_user who;
+    const char *program = p->intent.argv_n > 0 ? arena_str(&p->mem, p->intent.argv[0]) : "";
+    struct bytes artifact = procenv_artifact(&p->mem, &p->intent.artifact);
+    if (child_user_of(&p->intent, &who, p->why, sizeof p->why) != 0)
+        return CHILD_HOST;
+    /* Where any other program is depends on the instance's environment and data. */
+    if (program[0] == '/' && strstr(program, "${") == NULL && !is_program(p, program))
+        return lacks(p, program);
+    fetch_confine(&p->intent);
+    return artifact.len > 0 ? fetch(p, artifact) : 0;
+}
+
+/* Tries it with an empty cgroup. */
+static int probe_mark(struct probe_run *p)
+{
+    struct confined group = {0};
+    pid_t own = getpid();
+    if (!p->intent.network.mark_required)
+        return 0;
+    memcpy(&p->intent.instance, &own, sizeof own); /* names the cgroup: probes run side by side */
+    int rc = network_confine(&p->intent, &group, /* container= */ 0, p->why, sizeof p->why);
+    confine_remove(&group);
+    return rc;
+}
+
+static void say_nothing(const char *text)
+{
+    (void)text;
+}
+
+static bool read_intent(struct probe_run *p)
+{
+    struct stat st;
+    struct wire_error err;
+    if (fstat(PROGRAM_FD, &st) != 0)
+        return false;
+    void *encoded = arena_alloc(&p->mem, (size_t)st.st_size + 1);
+    return pread(PROGRAM_FD, encoded, (size_t)st.st_size, 0) == st.st_size &&
+           run_intent_decode(&p->intent, bytes_of(encoded, (size_t)st.st_size), &p->mem, &err) == 0;
+}
+
+int probe_run(const char *data, const char *image_bytes)
+{
+    struct probe_run p = {.why = "kith-run probe was given no instance description"};
+    p.order = (struct fetch_order){.store = arena_printf(&p.mem, "%s/images", data),
+                                   .most_bytes = strtoull(image_bytes, NULL, 10),
+                                   .signals = -1,
+                                   .tell = say_nothing};
+    int rc = read_intent(&p) ? probe_mark(&p) : CHILD_HOST;
+    if (rc == 0)
+        rc = p.intent.container.image.len > 0 ? probe_container(&p) : probe_program(&p);
+    if (rc != 0)
+        fprintf(stderr, "%s\n", p.why);
+    arena_deinit(&p.mem);
+    return rc;
+}

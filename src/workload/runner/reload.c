@@ -1,0 +1,123 @@
+#include "workload/runner/reload.h"
+#include "lib/os/spawn.h"
+#include "workload/runner/child.h"
+
+#include "lib/base/buf.h"
+#include "lib/os/clock.h"
+#include "workload/runtime/exec_plan.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define AGAIN_US (1 * KITH_SEC) /* it is told to end again */
+
+void reload_tell(struct reload *r, const struct files *f, uint32_t changed, pid_t first)
+{
+    uint64_t told = 0;
+    for (uint32_t i = 0; i < f->all.files_n; i++) {
+        const struct file_spec *file = &f->all.files[i];
+        if ((changed >> i & 1) == 0)
+            continue;
+        if (file->signal != 0 && (told >> file->signal & 1) == 0)
+            kill(first, file->signal);
+        told |= UINT64_C(1) << (file->signal & 63);
+        if (file->command.argv_n > 0)
+            r->due |= 1u << i;
+    }
+}
+
+static bool is_same(const struct hook_spec *a, const struct hook_spec *b)
+{
+    bool same = a->argv_n == b->argv_n;
+    for (uint32_t i = 0; same && i < a->argv_n; i++)
+        same = bytes_equal(a->argv[i], b->argv[i]);
+    return same;
+}
+
+/* The next one; all files that name it are served by it. NULL: none is due. */
+static const struct hook_spec *take(struct reload *r, const struct files *f)
+{
+    const struct hook_spec *next = NULL;
+    for (uint32_t i = 0; i < f->all.files_n; i++) {
+        const struct hook_spec *command = &f->all.files[i].command;
+        if ((r->due >> i & 1) == 0 || (next != NULL && !is_same(next, command)))
+            continue;
+        next = command;
+        r->due &= ~(1u << i);
+    }
+    return next;
+}
+
+static void start(struct reload *r, const struct files *f, const struct run_intent *intent,
+                  const struct hook_spec *command, struct arena *mem)
+{
+    /* DATA/run/INSTANCE */
+    char *data = arena_printf(mem, "%s", f->dir);
+    *strrchr(data, '/') = '\0';
+    *strrchr(data, '/') = '\0';
+    struct exec_plan plan = {.data = data,
+                             .kith_run = "kith-run",
+                             .instance = intent->instance,
+                             .argv = command->argv,
+                             .argv_n = command->argv_n,
+                             .timeout_ms = command->timeout_ms,
+                             .open_files = intent->open_files};
+    char **argv, **env;
+    int out, err;
+    if (!exec_plan(&plan, &argv, &env, mem) || !child_open_pipes(&r->pipes, &out, &err))
+        return;
+    pid_t pid;
+    int error = spawn_start(&pid, &(struct spawn_plan){.argv = SPAWN_ARGV(argv),
+                                                       .program = "/proc/self/exe",
+                                                       .env = env,
+                                                       .fds = {SPAWN_NULL, out, err},
+                                                       .fds_n = 3,
+                                                       .sets_mask = true,
+                                                       .death_signal = SIGKILL});
+    close(out);
+    close(err);
+    if (error)
+        return;
+    r->pid = pid;
+    r->until_us = clock_now_us() + command->timeout_ms * KITH_MS;
+    snprintf(r->name, sizeof r->name, BYTES_FMT, BYTES_ARG(command->argv[0]));
+}
+
+void reload_go(struct reload *r, const struct files *f, const struct run_intent *intent)
+{
+    struct arena mem = {0};
+    const struct hook_spec *command = r->pid == 0 && r->due != 0 ? take(r, f) : NULL;
+    if (command != NULL)
+        start(r, f, intent, command, &mem);
+    arena_deinit(&mem);
+}
+
+bool reload_ended(struct reload *r, pid_t pid, int status, char said[RELOAD_SAID_MAX])
+{
+    said[0] = '\0';
+    if (r->pid == 0 || pid != r->pid)
+        return false;
+    r->pid = 0;
+    if (WIFSIGNALED(status))
+        snprintf(said, RELOAD_SAID_MAX, "%s was killed by signal %d", r->name, WTERMSIG(status));
+    else if (WEXITSTATUS(status) != 0)
+        snprintf(said, RELOAD_SAID_MAX, "%s exited with status %d", r->name, WEXITSTATUS(status));
+    return true;
+}
+
+kith_time reload_time(struct reload *r)
+{
+    if (r->pid == 0)
+        return KITH_NEVER;
+    kith_time now_us = clock_now_us();
+    if (now_us >= r->until_us) {
+        kill(r->pid, SIGRTMIN); /* with all that it started */
+        r->until_us = now_us + AGAIN_US;
+    }
+    return r->until_us;
+}

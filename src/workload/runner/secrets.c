@@ -1,0 +1,157 @@
+#include "workload/runner/secrets.h"
+
+#include "lib/base/name_syntax.h"
+#include "workload/runner/child.h"
+#include "workload/runner/isolation.h"
+#include "workload/runner/tool.h"
+#include "workload/runtime/init_call.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/magic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mount.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+#define NAME_TRIES 100
+
+int secrets_begin(struct run_secrets *ret, struct run_intent *intent, struct arena *mem, char *why,
+                  size_t why_size)
+{
+    struct child_user who;
+    if (!intent->secrets)
+        return 0;
+    if (!runsecrets_get(ret, /* runner= */ 0, &intent->instance, mem)) {
+        snprintf(why, why_size, "kith-run was not given its secrets");
+        return CHILD_HOST;
+    }
+    fcntl(RUNSECRETS_FD, F_SETFD, FD_CLOEXEC);
+    if (intent->container.image.len > 0)
+        return 0;
+    runsecrets_add(intent, ret, mem);
+    if (child_user_of(intent, &who, why, why_size) != 0)
+        return CHILD_WRONG;
+    return secrets_put_files(ret, who.uid, who.gid, why, why_size);
+}
+
+/* ---- files ---- */
+
+/* A daemon that is not root, or is in a container, may not mount: then the folder of /dev/shm is used as it is. */
+static void make_private(const char *folder)
+{
+    if (isolation_unshare())
+        (void)mount("kith", folder, "tmpfs", MS_NOSUID | MS_NODEV | MS_NOEXEC, "mode=0711,size=4m");
+}
+
+/* Any user can take the name in /dev/shm first. What is there then is exchanged in one step. False with errno. */
+static bool take_name(const char *folder)
+{
+    char aside[] = "/dev/shm/kith-XXXXXX";
+    bool taken = false;
+    if (mkdir(folder, 0700) == 0)
+        return true;
+    if (errno != EEXIST || mkdtemp(aside) == NULL)
+        return false;
+    for (int tries = 0; !taken && tries < NAME_TRIES; tries++)
+        taken = renameat2(AT_FDCWD, aside, AT_FDCWD, folder, RENAME_EXCHANGE) == 0 ||
+                mkdir(folder, 0700) == 0;
+    tool_remove(aside);
+    errno = EEXIST;
+    return taken;
+}
+
+/* -1 with errno. */
+static int open_folder(const struct ulid *instance, const char *folder)
+{
+    struct statfs fs;
+    runsecrets_remove(instance); /* of a run that was killed */
+    if (!take_name(folder) || chmod(folder, 0711) != 0)
+        return -1;
+    make_private(folder);
+    if (statfs(folder, &fs) != 0 || (fs.f_type != TMPFS_MAGIC && fs.f_type != RAMFS_MAGIC)) {
+        errno = EMEDIUMTYPE;
+        return -1;
+    }
+    return open(folder, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+}
+
+/* False with errno. Two variables may name one file. */
+static bool put_file(int folder, const struct run_secret *s, uid_t uid, gid_t gid)
+{
+    char name[SECRET_USE_NAME_MAX + 1];
+    if (!label_ok(s->use.name)) {
+        errno = EINVAL;
+        return false;
+    }
+    snprintf(name, sizeof name, BYTES_FMT, BYTES_ARG(s->use.name));
+    int fd = openat(folder, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0400);
+    if (fd < 0)
+        return errno == EEXIST;
+    errno = ENOSPC; /* what a short write means */
+    bool done = write(fd, s->value.data, s->value.len) == (ssize_t)s->value.len &&
+                fchown(fd, uid, gid) == 0;
+    int error = errno;
+    close(fd);
+    errno = error;
+    return done;
+}
+
+int secrets_put_files(const struct run_secrets *all, uid_t uid, gid_t gid, char *why,
+                      size_t why_size)
+{
+    struct arena mem = {0};
+    if (!runsecrets_have_files(all))
+        return 0;
+    const char *path = runsecrets_directory(&all->instance, &mem);
+    int folder = open_folder(&all->instance, path);
+    bool done = folder >= 0;
+    for (uint32_t i = 0; done && i < all->secrets_n; i++)
+        done = !all->secrets[i].use.file || put_file(folder, &all->secrets[i], uid, gid);
+    if (!done)
+        snprintf(why, why_size, "cannot put its secrets into %s: %s", path,
+                 errno == EMEDIUMTYPE ? "it is on a disk, not in memory" : strerror(errno));
+    if (folder >= 0)
+        close(folder);
+    arena_deinit(&mem);
+    return done ? 0 : CHILD_HOST;
+}
+
+void secrets_end(const struct run_secrets *all)
+{
+    struct arena mem = {0};
+    if (!runsecrets_have_files(all))
+        return;
+    umount2(runsecrets_directory(&all->instance, &mem), MNT_DETACH | UMOUNT_NOFOLLOW);
+    runsecrets_remove(&all->instance);
+    arena_deinit(&mem);
+}
+
+/* ---- containers ---- */
+
+int secrets_send_to_container(const struct run_secrets *all, int control, char *why,
+                              size_t why_size)
+{
+    struct arena mem = {0};
+    bool told = true;
+    for (uint32_t i = 0; told && i < all->secrets_n; i++) {
+        const struct run_secret *s = &all->secrets[i];
+        bool word = bytes_starts(s->use.name, bytes_str("<"));
+        struct pair v = word ? (struct pair){s->use.name, s->value}
+                             : runsecrets_variable(all, i, /* boxed= */ true, &mem);
+        if (v.key.len == 0) /* a mount has it */
+            continue;
+        const char *packet =
+            arena_printf(&mem, "%c" BYTES_FMT "=" BYTES_FMT, word ? INIT_CALL_WORD : INIT_CALL_SET,
+                         BYTES_ARG(v.key), BYTES_ARG(v.value));
+        told = send(control, packet, strlen(packet), MSG_NOSIGNAL) > 0;
+    }
+    if (!told)
+        snprintf(why, why_size, "cannot give the container its secrets: %s", strerror(errno));
+    arena_deinit(&mem);
+    return told ? 0 : CHILD_HOST;
+}

@@ -1,0 +1,440 @@
+#include "workload/runner/supervisor.h"
+
+#include "lib/base/mem.h"
+#include "lib/base/own_user.h"
+#include "lib/os/clock.h"
+#include "lib/os/procfs.h"
+#include "workload/runner/child.h"
+#include "workload/runner/container.h"
+#include "workload/runner/end.h"
+#include "workload/runner/guard.h"
+#include "workload/runner/hook.h"
+#include "workload/runner/isolation.h"
+#include "workload/runner/lease.h"
+#include "workload/runner/network.h"
+#include "workload/runner/output.h"
+#include "workload/runner/reload.h"
+#include "workload/runner/secrets.h"
+#include "workload/runtime/confine.h"
+#include "workload/runtime/numa.h"
+#include "workload/runtime/procenv.h"
+#include "workload/runtime/rundir.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <sched.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/signalfd.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+enum { HOOK_FAILED = CHILD_HOST + 1 };
+
+struct run {
+    const char *dir;
+    struct arena mem;
+    struct run_intent intent;
+    struct output output;
+    struct output_pipes pipes; /* of a process that has just started */
+    int signal_fd, memory_fd;
+    struct confined confined;
+    struct container_run box;
+    struct end end; /* of the child, its first process, and all it started */
+    struct stop_hook hook;
+    struct files files;
+    struct run_secrets secrets;
+    struct isolation isolation;
+    struct reload reload;
+    bool up;     /* the process itself runs, and not what is to run before it */
+    bool called; /* what runs before it does so in the container, which stays */
+    struct run_lease_watch lease;
+    int64_t started_ms, status;
+    bool ran_out; /* of the memory that it may use */
+};
+
+/* ---- telling kithd ---- */
+
+/* Tells how the start went (rundir.h). kithd may be gone: nothing depends on it. */
+static void report(char sign, const char *why, bool by_host)
+{
+    char text[RUNDIR_REPORT_MAX];
+    int len = snprintf(text, sizeof text, "%c%s", sign, why);
+    size_t used = (size_t)len < sizeof text ? (size_t)len : sizeof text - 1;
+    used += by_host; /* with the NUL */
+    ssize_t ignored = write(RUNDIR_FD_REPORT, text, used);
+    (void)ignored;
+    close(RUNDIR_FD_REPORT);
+    if (sign != '+')
+        fprintf(stderr, "kith-run: %s\n", why);
+}
+
+/* Before the file `state` is written, which takes as long as all else of a start. */
+static void report_started(const struct run *r)
+{
+    char text[64];
+    snprintf(text, sizeof text, RUNDIR_STARTED_FORMAT, (uint32_t)r->end.first, r->started_ms);
+    report('+', text, /* by_host= */ false);
+    sched_yield(); /* where processors are few, kithd hears of it first */
+}
+
+static void tell_fetching(const char *how)
+{
+    char text[RUNDIR_REPORT_MAX];
+    int len = snprintf(text, sizeof text, "%c%s", RUNDIR_FETCHES, how);
+    ssize_t ignored =
+        write(RUNDIR_FD_REPORT, text, (size_t)len < sizeof text ? (size_t)len : sizeof text - 1);
+    (void)ignored;
+}
+
+static int write_state(struct run *r)
+{
+    char boot_id[PROCFS_BOOT_ID_LEN + 1];
+    procfs_boot_id(boot_id);
+    struct run_state state = {
+        .boot_id = bytes_str(boot_id),
+        .runner_pid = (uint32_t)getpid(),
+        .runner_start = procfs_start_time(getpid()),
+        .pid = (uint32_t)r->end.first,
+        .start = procfs_start_time_any(r->end.first),
+        .started_ms = r->started_ms > 0 ? r->started_ms : clock_wall_us() / KITH_MS,
+    };
+    struct buf out = {0};
+    run_state_encode(&out, &state);
+    int rc = rundir_write(r->dir, "state", buf_bytes(&out), /* sync= */ false);
+    buf_deinit(&out);
+    return rc;
+}
+
+static int write_exit(const struct run *r)
+{
+    struct run_exit e = {
+        .status = r->status, .ended_ms = clock_wall_us() / KITH_MS, .ran_out = r->ran_out};
+    e.lapsed = r->lease.over;
+    struct buf out = {0};
+    run_exit_encode(&out, &e);
+    int rc = rundir_write(r->dir, "exit", buf_bytes(&out), /* sync= */ true);
+    buf_deinit(&out);
+    return rc;
+}
+
+/* ---- while it runs ---- */
+
+/* Takes every child that has ended. False: none is left at all. */
+static bool reap(struct run *r)
+{
+    bool first = false;
+    for (;;) {
+        int status;
+        pid_t pid = waitpid(-1, &status, WNOHANG);
+        if (pid < 0 && errno == EINTR)
+            continue;
+        if (pid <= 0) {
+            if (pid == 0 && first && !r->called)
+                end_first(&r->end);
+            return pid == 0 && !(first && r->called);
+        }
+        char said[RELOAD_SAID_MAX];
+        if (reload_ended(&r->reload, pid, status, said) && said[0] != '\0')
+            output_note(&r->output, "reload", said);
+        if (hook_ended(&r->hook, pid))
+            end_signal(&r->end, r->hook.signal, END_BY_KITHD);
+        if (pid == r->end.first && !r->end.first_ended) {
+            first = true;
+            r->status = WIFEXITED(status) ? WEXITSTATUS(status) : -WTERMSIG(status);
+        }
+    }
+}
+
+/* kithd has changed the instance's files or its retention. */
+static void on_news(struct run *r)
+{
+    char why[256] = "";
+    uint32_t changed = files_renew(&r->files, why, sizeof why);
+    output_retain(&r->output);
+    if (why[0] != '\0')
+        output_note(&r->output, "files", why);
+    if (r->up && !r->end.first_ended)
+        reload_tell(&r->reload, &r->files, changed, r->end.first);
+}
+
+static const char *box_of(const struct run *r)
+{
+    return r->box.dir[0] != '\0' ? r->box.dir : NULL;
+}
+
+static void on_kithd(struct run *r, int signal)
+{
+    char why[256] = "";
+    if (signal == RUNFILES_NEWS) {
+        on_news(r);
+        return;
+    }
+    if (!r->end.first_ended &&
+        hook_holds(&r->hook, &r->intent, box_of(r), &r->confined, signal, why, sizeof why)) {
+        output_add(&r->output, &r->hook.pipes);
+        return;
+    }
+    if (why[0] != '\0')
+        output_note(&r->output, "before_stop", why);
+    end_signal(&r->end, signal, END_BY_KITHD);
+}
+
+static void on_signals(struct run *r)
+{
+    struct signalfd_siginfo s;
+    while (read(r->signal_fd, &s, sizeof s) == (ssize_t)sizeof s) {
+        if ((int)s.ssi_signo == SIGRTMIN)
+            on_kithd(r, s.ssi_int);
+        else if (s.ssi_signo != SIGCHLD)
+            end_signal(&r->end, (int)s.ssi_signo, end_sender(s.ssi_pid));
+    }
+}
+
+static void on_lease(struct run *r)
+{
+    int signal = r->intent.stop.signal > 0 ? r->intent.stop.signal : SIGTERM;
+    kith_time grace_us = r->intent.stop.grace_ms * KITH_MS;
+    if (r->intent.lease_grace_ms)
+        grace_us = kith_time_min(grace_us, r->intent.lease_grace_ms * KITH_MS);
+    switch (run_lease_look(&r->lease, r->dir, grace_us)) {
+    case RUN_LEASE_OVER:
+        output_note(&r->output, "ends", "its lease has expired");
+        end_signal(&r->end, signal, END_BY_KITHD);
+        break;
+    case RUN_LEASE_KILL:
+        end_signal(&r->end, SIGKILL, END_BY_KITHD);
+        break;
+    case RUN_LEASE_GOES_ON:
+        break;
+    }
+}
+
+/* Waits until the time, or for an hour, whichever is sooner. */
+static void wait_for(struct pollfd *fds, nfds_t count, kith_time until_us)
+{
+    kith_time now_us = clock_now_us();
+    kith_time left_us = until_us > now_us ? kith_time_min(until_us - now_us, KITH_HOUR) : 0;
+    struct timespec left = {left_us / KITH_SEC, left_us % KITH_SEC * 1000};
+    ppoll(fds, count, until_us == KITH_NEVER ? NULL : &left, NULL);
+}
+
+static void supervise(struct run *r)
+{
+    output_add(&r->output, &r->pipes);
+    while (reap(r)) {
+        if (!r->end.first_ended)
+            reload_go(&r->reload, &r->files, &r->intent);
+        output_add(&r->output, &r->reload.pipes);
+        struct pollfd fds[] = {{.fd = r->signal_fd, .events = POLLIN},
+                               {.fd = r->lease.fd, .events = POLLIN},
+                               {.fd = r->memory_fd, .events = POLLIN},
+                               {.fd = r->isolation.fd, .events = POLLPRI},
+                               {.fd = output_fd(&r->output), .events = POLLIN}};
+        kith_time at_us = kith_time_min(end_time(&r->end), hook_time(&r->hook));
+        at_us = kith_time_min(at_us, output_deadline(&r->output));
+        wait_for(fds, sizeof fds / sizeof *fds, kith_time_min(at_us, reload_time(&r->reload)));
+        if (fds[0].revents != 0)
+            on_signals(r);
+        if (fds[1].revents != 0)
+            on_lease(r);
+        if (fds[2].revents != 0 && confine_heard(&r->confined, r->memory_fd))
+            end_signal(&r->end, SIGKILL, END_BY_KITHD);
+        if (fds[3].revents != 0)
+            isolation_renew(&r->isolation);
+        output_turn(&r->output);
+    }
+    output_drain(&r->output);
+}
+
+/* ---- start and end ---- */
+
+static int open_signals(void)
+{
+    sigset_t set;
+    sigemptyset(&set);
+    static const int signals[] = {SIGCHLD, SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2};
+    for (size_t i = 0; i < sizeof signals / sizeof *signals; i++)
+        sigaddset(&set, signals[i]);
+    sigaddset(&set, SIGRTMIN);
+    sigprocmask(SIG_BLOCK, &set, NULL);
+    signal(SIGPIPE, SIG_IGN);
+    return signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
+}
+
+/* Runs before_start to its end. 0, HOOK_FAILED with its status, or as child_start(). */
+static int run_before(struct run *r, char *why, size_t why_size)
+{
+    const struct hook_spec *hook = &r->intent.before_start;
+    uint32_t last = r->intent.before_stop.argv_n;
+    if (hook->argv_n == 0)
+        return 0;
+    struct run_intent intent = hook_intent(&r->intent, hook, box_of(r), &r->mem);
+    r->called = box_of(r) != NULL;
+    r->intent.before_stop.argv_n = 0;   /* not for this one */
+    const struct confined of_box = {0}; /* it is in the container's */
+    int rc = child_start(&intent, r->called ? &of_box : &r->confined, &r->end.first, &r->pipes, why,
+                         why_size);
+    if (rc != 0)
+        return rc;
+    kith_time until_us = clock_now_us() + hook->timeout_ms * KITH_MS;
+    r->end.kill_us = until_us;
+    write_state(r); /* for a kithd that starts meanwhile */
+    supervise(r);
+    r->intent.before_stop.argv_n = last;
+    r->called = false;
+    bool asked = r->end.signal != 0;
+    r->end = (struct end){.stop = r->intent.stop};
+    if (r->status == 0 && !asked)
+        return 0;
+    if (r->status < 0 && clock_now_us() >= until_us)
+        snprintf(why, why_size, "before_start was killed: it took longer than %u ms",
+                 hook->timeout_ms);
+    else
+        snprintf(why, why_size, "before_start exited %s %d",
+                 r->status < 0 ? "on signal" : "with status",
+                 (int)(r->status < 0 ? -r->status : r->status));
+    if (r->status == 0)
+        r->status = -SIGTERM; /* it was told to end, and did */
+    return HOOK_FAILED;
+}
+
+static int start_box(struct run *r, char *why, size_t why_size)
+{
+    r->end.boxed = true;
+    write_state(r); /* for a kithd that starts while the image is fetched */
+    int rc =
+        container_create(&r->box, r->dir, &r->intent, r->signal_fd, tell_fetching, why, why_size);
+    if (rc == 0)
+        rc = run_before(r, why, why_size);
+    r->end.boxed = true;
+    if (rc == 0)
+        return container_start(&r->box, &r->end.first, &r->pipes, why, why_size);
+    container_end(&r->box,
+                  NULL); /* before kithd hears of it, which may start the next one at once */
+    return rc;
+}
+
+/* What it is to run, where its host has to fetch that. It is held as long as this process lives. 0, or as
+ * child_start(). */
+static int get_artifact(struct run *r, char *why, size_t why_size)
+{
+    struct image found;
+    struct fetch_order order = {.reference = procenv_artifact(&r->mem, &r->intent.artifact),
+                                .most_bytes = r->intent.image_bytes,
+                                .signals = r->signal_fd,
+                                .tell = tell_fetching};
+    if (order.reference.len == 0)
+        return 0;
+    order.store = arena_printf(&r->mem, "%s/../../images", r->dir); /* DATA/run/INSTANCE */
+    write_state(r); /* for a kithd that starts meanwhile */
+    fetch_confine(&r->intent);
+    return fetch_image(&found, &order, &r->mem, why, why_size);
+}
+
+/* 0, or what run_before() or child_start() returns and *why says what is wrong. */
+static int prepare(struct run *r, char *why, size_t why_size)
+{
+    if (!rundir_intent(r->dir, &r->intent, &r->mem) ||
+        (r->intent.argv_n == 0 && r->intent.container.image.len == 0)) {
+        snprintf(why, why_size, "no valid intent in %s", r->dir);
+        return CHILD_HOST;
+    }
+    if (!output_open(&r->output,
+                     r->dir)) { /* people may ask for its output as soon as it is said to run */
+        snprintf(why, why_size, "cannot write output into %s: %s", r->dir, strerror(errno));
+        return CHILD_HOST;
+    }
+    if (r->intent.lease_us != 0 && !guard_start(r->dir, &r->intent.instance)) {
+        snprintf(why, why_size, "cannot start kith-guard: %s", strerror(errno));
+        return CHILD_HOST;
+    }
+    if (geteuid() != 0 && own_user_parse(r->intent.user) >= OWN_USER_FIRST)
+        output_note(&r->output, "warning",
+                    "it runs as the daemon's user, because only root can give it its own");
+    int rc = isolation_begin(&r->isolation, &r->intent, r->dir, why, why_size);
+    if (rc == 0)
+        rc = secrets_begin(&r->secrets, &r->intent, &r->mem, why, why_size);
+    if (rc != 0)
+        return rc;
+    if (r->intent.limits.numa_nodes > 0 && numa_hold(r->intent.limits.numa_nodes) != 0) {
+        snprintf(why, why_size, "cannot pin it to its NUMA nodes: %s", strerror(errno));
+        return CHILD_HOST;
+    }
+    if (confine_wanted(&r->intent.limits) &&
+        confine_make(&r->confined, "", &r->intent.limits, ulid_text(&r->intent.instance).s, why,
+                     why_size) != 0)
+        return CHILD_HOST;
+    r->memory_fd = confine_watch(&r->confined);
+    if (!run_lease_begin(&r->lease, r->intent.lease_us)) {
+        snprintf(why, why_size, "cannot watch its lease: %s", strerror(errno));
+        return CHILD_HOST;
+    }
+    prctl(PR_SET_CHILD_SUBREAPER, 1);
+    r->signal_fd = open_signals();
+    r->end.stop = r->intent.stop;
+    bool boxed = r->intent.container.image.len > 0;
+    rc = boxed ? 0 : get_artifact(r, why, why_size);
+    if (rc == 0 && !boxed)
+        rc = network_confine(&r->intent, &r->confined, /* container= */ 0, why, why_size);
+    if (rc == 0 && !boxed)
+        rc = files_begin(&r->files, &r->intent, why, why_size);
+    if (boxed)
+        return start_box(r, why, why_size);
+    if (rc == 0)
+        rc = run_before(r, why, why_size);
+    if (rc != 0)
+        return rc;
+    return child_start(&r->intent, &r->confined, &r->end.first, &r->pipes, why, why_size);
+}
+
+int supervisor_run(const char *dir)
+{
+    static struct run r; /* not on the stack: most of its pages are never touched */
+    r.dir = dir;
+    r.signal_fd = r.memory_fd = r.lease.fd = r.isolation.fd = -1;
+    r.pipes = r.reload.pipes = r.hook.pipes = (struct output_pipes){-1, -1};
+    r.files.dir = dir;
+    r.box.files = &r.files;
+    r.box.secrets = &r.secrets;
+    char why[RUNDIR_REPORT_MAX];
+    fcntl(RUNDIR_FD_REPORT, F_SETFD, FD_CLOEXEC);
+    fcntl(RUNDIR_FD_LOCK, F_SETFD, FD_CLOEXEC);
+    setsid(); /* fails harmlessly when kithd has made the session already */
+    int rc = prepare(&r, why, sizeof why);
+    bool told = rc == 0 && r.intent.hears;
+    r.started_ms = clock_wall_us() / KITH_MS;
+    if (told)
+        report_started(&r);
+    if (rc == 0 && write_state(&r) != 0) {
+        snprintf(why, sizeof why, "cannot write %s/state: %s", dir, strerror(errno));
+        end_signal(&r.end, SIGKILL, END_BY_KITHD);
+        rc = CHILD_HOST;
+    }
+    if (rc == HOOK_FAILED)
+        write_exit(&r);
+    if (!told)
+        report(rc == 0             ? '+'
+               : rc == HOOK_FAILED ? RUNDIR_HOOK_FAILED
+                                   : '-',
+               rc == 0 ? "" : why, rc == CHILD_HOST);
+    else if (rc != 0)
+        output_note(&r.output, "ends", why);
+    r.up = rc == 0;
+    if (r.end.first > 0)
+        supervise(&r);
+    r.ran_out = confine_ran_out(&r.confined);
+    container_end(&r.box, &r.status);
+    secrets_end(&r.secrets);
+    confine_remove(&r.confined);
+    if (rc == 0 || told)
+        rc = write_exit(&r);
+    output_close(&r.output);
+    files_end(&r.files);
+    isolation_end(&r.isolation);
+    arena_deinit(&r.mem);
+    return rc != 0;
+}

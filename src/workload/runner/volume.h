@@ -1,0 +1,17 @@
+#ifndef KITH_CMD_KITH_RUN_VOLUME_H
+#define KITH_CMD_KITH_RUN_VOLUME_H
+/*
+ * Creates a container's volumes, with the files that the image below `root` has at the mount point `at`. A running
+ * container may change anything in them meanwhile, so all operations use descriptors (workload/runtime/beneath.h).
+ */
+#include "lib/base/arena.h"
+#include "workload/runtime/container.h"
+
+/* Opens a `data` volume, which is in the slot's directory by the path that it has in the container. -1 with errno. */
+int volume_open_data(int slot, const char *root, const char *at, const struct container_user *who,
+                     struct arena *mem);
+
+/* Fills a volume (workload/runtime/storage_layout.h) if its directory `files` is empty. 0, or 1 with errno. */
+int volume_fill(int volume, int files, const char *root, const char *at);
+
+#endif

@@ -1,0 +1,118 @@
+#include "workload/runtime/beneath.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <linux/openat2.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/mount.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#define RACE_TRIES 32
+
+/* Closes `fd`, which may be -1, and keeps errno. */
+static int replace(int fd, int result)
+{
+    int error = errno;
+
+    if (fd >= 0)
+        close(fd);
+    errno = error;
+    return result;
+}
+
+static int resolve(int dir, const char *path, int flags, enum beneath_links links)
+{
+    static const __u64 rules[] = {[BENEATH_NO_LINKS] = RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS,
+                                  [BENEATH_INSIDE] = RESOLVE_BENEATH | RESOLVE_NO_MAGICLINKS,
+                                  [BENEATH_IN_ROOT] = RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS};
+    struct open_how how = {.flags = (unsigned)(flags | O_CLOEXEC), .resolve = rules[links]};
+    long fd = -1;
+
+    path += strspn(path, "/");
+    /* The kernel gives up on ".." when anything on the host is renamed or mounted meanwhile. */
+    for (int tries = 0; tries < RACE_TRIES; tries++) {
+        fd = syscall(SYS_openat2, dir, *path ? path : ".", &how, sizeof(how));
+        if (fd >= 0 || errno != EAGAIN)
+            break;
+    }
+    return (int)fd;
+}
+
+int beneath_open(int dir, const char *path, int flags, enum beneath_links links)
+{
+    char name[32];
+    struct stat st;
+
+    if (flags & (O_PATH | O_DIRECTORY))
+        return resolve(dir, path, flags, links);
+    int found = resolve(dir, path, O_PATH, links);
+
+    if (found < 0 || fstat(found, &st) != 0)
+        return replace(found, -1);
+    errno = EINVAL;
+    if (!S_ISREG(st.st_mode) && !S_ISDIR(st.st_mode))
+        return replace(found, -1);
+    snprintf(name, sizeof(name), "/proc/self/fd/%d", found);
+    return replace(found, open(name, flags | O_CLOEXEC));
+}
+
+int beneath_open_in(const char *dir, const char *path, int flags, enum beneath_links links)
+{
+    int base = open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
+
+    return base < 0 ? -1 : replace(base, beneath_open(base, path, flags, links));
+}
+
+/* Another owner than the creator is set through a descriptor, because the name can be replaced meanwhile. */
+static int make_directory(int above, const char *name, const struct beneath_owner *owner)
+{
+    if (mkdirat(above, name, owner->mode) != 0)
+        return errno == EEXIST ? 0 : -1;
+    int fd = resolve(above, name, O_RDONLY | O_DIRECTORY, BENEATH_NO_LINKS);
+
+    return fd < 0 ? -1 : replace(fd, fchown(fd, owner->uid, owner->gid));
+}
+
+int beneath_make_parent(int dir, const char *path, const struct beneath_owner *owner,
+                        enum beneath_links links, const char **ret_name)
+{
+    char prefix[PATH_MAX];
+    int above = resolve(dir, ".", O_RDONLY | O_DIRECTORY, links);
+    const char *name = path + strspn(path, "/");
+
+    /* Each prefix is resolved from `dir` again, because a link may lead back to it. */
+    for (const char *slash; above >= 0 && (slash = strchr(name, '/'));
+         name = slash + strspn(slash, "/")) {
+        errno = ENAMETOOLONG;
+        if (snprintf(prefix, sizeof(prefix), "%.*s", (int)(slash - path), path) >= PATH_MAX)
+            return replace(above, -1);
+        int next = resolve(dir, prefix, O_RDONLY | O_DIRECTORY, links);
+
+        if (next < 0 && errno == ENOENT &&
+            make_directory(above, prefix + (name - path), owner) == 0)
+            next = resolve(dir, prefix, O_RDONLY | O_DIRECTORY, links);
+        above = replace(above, next);
+    }
+    *ret_name = name;
+    return above;
+}
+
+int beneath_view(int dir)
+{
+    struct mount_attr attr = {.attr_set =
+                                  MOUNT_ATTR_NOSYMFOLLOW | MOUNT_ATTR_NODEV | MOUNT_ATTR_NOSUID};
+    int view =
+        open_tree(dir, "", OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_EMPTY_PATH | AT_RECURSIVE);
+
+    if (view >= 0 &&
+        mount_setattr(view, "", AT_EMPTY_PATH | AT_RECURSIVE, &attr, sizeof(attr)) == 0)
+        return view;
+    bool unsupported = errno == EPERM || errno == ENOSYS || errno == EINVAL;
+
+    return replace(view, unsupported ? fcntl(dir, F_DUPFD_CLOEXEC, 0) : -1);
+}

@@ -1,0 +1,482 @@
+#include "workload/runtime/confine.h"
+#include "lib/os/spawn.h"
+#include "workload/runtime/cgroup.h"
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <linux/magic.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <sys/stat.h>
+#include <sys/vfs.h>
+#include <time.h>
+#include <unistd.h>
+
+#define FOLDER    "kith-instances"
+#define SCOPE     "/system.slice/" FOLDER ".scope"
+#define HOLD      "hold"
+#define PERIOD_US 100000u /* the kernel's own for processor time */
+
+static const char *const names[CONFINE_KINDS] = {"CPU", "memory", "processes"};
+
+bool confine_wanted(const struct usage_limits *l)
+{
+    return l->cpu_millis > 0 || l->memory_bytes > 0 || l->processes > 0;
+}
+
+/* ---- files ---- */
+
+/* 0, or 1 with errno. */
+static int put(const char *dir, const char *file, const char *text)
+{
+    char path[PATH_MAX + 64];
+    snprintf(path, sizeof path, "%s/%s", dir, file);
+    int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
+    if (fd < 0)
+        return 1;
+    ssize_t wrote = write(fd, text, strlen(text));
+    int why = errno;
+    close(fd);
+    errno = why;
+    return wrote < 0;
+}
+
+static int put_number(const char *dir, const char *file, uint64_t value)
+{
+    char text[24];
+    snprintf(text, sizeof text, "%" PRIu64, value);
+    return put(dir, file, text);
+}
+
+/* A small file, whole; empty when there is none. */
+static void get(char *ret, size_t size, const char *dir, const char *file)
+{
+    char path[PATH_MAX + 512];
+    snprintf(path, sizeof path, "%s/%s", dir, file);
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    ssize_t got = fd >= 0 ? read(fd, ret, size - 1) : 0;
+    ret[got > 0 ? got : 0] = '\0';
+    if (fd >= 0)
+        close(fd);
+}
+
+/* ---- the group above all instances' ---- */
+
+/* v1: below the group that kithd was started in, so that what holds for that holds for its instances. */
+static void find_v1(char ret[PATH_MAX], const char *root, const struct cgroup_mount *m)
+{
+    char own[PATH_MAX];
+    cgroup_own(root, m, own);
+    if (snprintf(ret, PATH_MAX, "%s%s%s/" FOLDER, root, m->point, own) >= PATH_MAX)
+        ret[0] = '\0';
+}
+
+static bool has_systemd(const char *root)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s/run/systemd/system", root);
+    return access(path, F_OK) == 0;
+}
+
+static void find_v2(char ret[PATH_MAX], const char *root, const struct cgroup_mount *m)
+{
+    const char *below = has_systemd(root) ? SCOPE : "/" FOLDER;
+    if (snprintf(ret, PATH_MAX, "%s%s%s", root, m->point, below) >= PATH_MAX)
+        ret[0] = '\0';
+}
+
+/* Asks systemd for a scope with this process in it, and control of what is below. There may be one already. */
+static void ask_for_scope(void)
+{
+    char pid[16];
+    const char *argv[] = {
+        "busctl",
+        "--quiet",
+        "call",
+        "org.freedesktop.systemd1",
+        "/org/freedesktop/systemd1",
+        "org.freedesktop.systemd1.Manager",
+        "StartTransientUnit",
+        "ssa(sv)a(sa(sv))",
+        FOLDER ".scope",
+        "fail",
+        /* seven properties */ "7",
+        "PIDs",
+        "au",
+        "1",
+        pid,
+        "Delegate",
+        "b",
+        "true",
+        "CollectMode",
+        "s",
+        "inactive-or-failed",
+        "TimeoutStopUSec",
+        "t",
+        "10000000",
+        "Before", /* units stop in reverse order: kithd first ends its instances as they ask for */
+        "as",
+        "1",
+        "kithd.service",
+        "After",
+        "as",
+        "1",
+        "network.target",
+        "TasksMax", /* the default would hold for all instances together */
+        "t",
+        "18446744073709551615",
+        /* no auxiliary units */ "0",
+        NULL};
+    snprintf(pid, sizeof pid, "%d", (int)getpid());
+    (void)spawn_run(&(struct spawn_plan){.argv = argv});
+}
+
+/* Processes may be in the lowest groups only, so this one, which stays with the instance, gets one beside it. That
+ * keeps the scope there, too. 0, or 1 with errno. */
+static int enter_scope(const char *above)
+{
+    char hold[PATH_MAX + 8];
+    snprintf(hold, sizeof hold, "%s/" HOLD, above);
+    for (int tries = 0; tries < 50; tries++) {
+        if ((mkdir(hold, 0755) == 0 || errno == EEXIST) && put(hold, "cgroup.procs", "0") == 0)
+            return 0;
+        ask_for_scope(); /* also when the last one is just ending */
+        nanosleep(&(struct timespec){.tv_nsec = 20 * 1000 * 1000}, NULL);
+    }
+    return 1;
+}
+
+/* One write is all or nothing, and a missing controller is only to fail the limits that need it. EBUSY: a runner that
+ * has just got the scope is still in its top group. */
+static int delegate(const char *dir)
+{
+    static const char *const controllers[] = {"+cpu", "+memory", "+pids"};
+    for (int tries = 0; put(dir, "cgroup.subtree_control", "+cpu +memory +pids") != 0; tries++) {
+        if (errno == ENOENT && access(dir, F_OK) == 0) {
+            for (size_t i = 0; i < sizeof controllers / sizeof *controllers; i++)
+                (void)put(dir, "cgroup.subtree_control", controllers[i]);
+            break;
+        }
+        if (errno != EBUSY || tries == 50)
+            return 1;
+        nanosleep(&(struct timespec){.tv_nsec = 20 * 1000 * 1000}, NULL);
+    }
+    return 0;
+}
+
+static int prepare_v2(const char *above, const char *root, const struct cgroup_mount *m)
+{
+    char top[PATH_MAX];
+    if (has_systemd(root))
+        return enter_scope(above) != 0 || delegate(above) != 0;
+    snprintf(top, sizeof top, "%s%s", root, m->point);
+    return delegate(top) != 0 || (mkdir(above, 0755) != 0 && errno != EEXIST) ||
+           delegate(above) != 0;
+}
+
+/* ---- what runs only when nothing else does ---- */
+
+static bool is_idle(const char *dir)
+{
+    char text[4];
+    get(text, sizeof text, dir, "cpu.idle");
+    return text[0] == '1';
+}
+
+static void set_idle(const char *dir, bool idle)
+{
+    if (is_idle(dir) != idle)
+        (void)put(dir, "cpu.idle", idle ? "1" : "0"); /* Linux has it since 5.15 */
+}
+
+static bool all_are_idle(const char *above)
+{
+    DIR *groups = opendir(above);
+    bool all = groups != NULL;
+    for (const struct dirent *e; all && (e = readdir(groups)) != NULL;) {
+        char dir[PATH_MAX + 264], pids[4];
+        if (e->d_type != DT_DIR || e->d_name[0] == '.' || strcmp(e->d_name, HOLD) == 0)
+            continue;
+        snprintf(dir, sizeof dir, "%s/%s", above, e->d_name);
+        get(pids, sizeof pids, dir, "cgroup.procs");
+        all = pids[0] == '\0' || is_idle(dir);
+    }
+    if (groups != NULL)
+        closedir(groups);
+    return all;
+}
+
+void confine_set_idle(const char *dir, bool idle)
+{
+    char above[PATH_MAX];
+    const char *name = strrchr(dir, '/');
+    if (name == NULL)
+        return;
+    set_idle(dir, idle);
+    snprintf(above, sizeof above, "%.*s", (int)(name - dir), dir);
+    set_idle(above, idle && all_are_idle(above));
+}
+
+static void end_idling(const char *root)
+{
+    struct cgroup_mount mounts[CGROUP_MOUNTS_MAX];
+    unsigned n = cgroup_mounts(root, mounts);
+    for (unsigned i = 0; i < n; i++) {
+        char above[PATH_MAX];
+        (mounts[i].v2 ? find_v2 : find_v1)(above, root, &mounts[i]);
+        set_idle(above, false);
+    }
+}
+
+/* ---- one instance's ---- */
+
+static bool is_wanted(const struct usage_limits *l, int kind)
+{
+    const uint64_t values[CONFINE_KINDS] = {l->cpu_millis, l->memory_bytes, l->processes};
+    return values[kind] > 0;
+}
+
+/* The one that has the controller. v2 may be mounted beside v1, with none. */
+static const struct cgroup_mount *find_mount(const char *root, const struct cgroup_mount *mounts,
+                                             unsigned n, int kind)
+{
+    static const char *const controllers[CONFINE_KINDS] = {"cpu", "memory", "pids"};
+    for (unsigned i = 0; i < n; i++) {
+        const struct cgroup_mount *m = &mounts[i];
+        char top[PATH_MAX], list[512];
+        if (!(kind == CONFINE_CPU ? m->cpu : kind == CONFINE_MEMORY ? m->memory : m->pids))
+            continue;
+        if (!m->v2)
+            return m;
+        snprintf(top, sizeof top, "%s%s", root, m->point);
+        get(list, sizeof list, top, "cgroup.controllers");
+        if (strstr(list, controllers[kind]) != NULL)
+            return m;
+    }
+    return NULL;
+}
+
+/* Processor time, v1. A group above that gives less than this holds all the same, and the kernel says EINVAL. */
+static int limit_quota(const char *dir, uint64_t quota_us)
+{
+    return put_number(dir, "cpu.cfs_period_us", PERIOD_US) != 0 ||
+           (put_number(dir, "cpu.cfs_quota_us", quota_us) != 0 && errno != EINVAL);
+}
+
+/* 0, or 1 with errno. */
+static int limit(const char *dir, bool v2, const struct usage_limits *l, int kind)
+{
+    char quota[48];
+    uint64_t quota_us = l->cpu_millis * PERIOD_US / 1000;
+    switch (kind) {
+    case CONFINE_CPU:
+        snprintf(quota, sizeof quota, "%" PRIu64 " %u", quota_us, PERIOD_US);
+        return v2 ? put(dir, "cpu.max", quota) : limit_quota(dir, quota_us);
+    case CONFINE_MEMORY:
+        if (put_number(dir, v2 ? "memory.max" : "memory.limit_in_bytes", l->memory_bytes) != 0)
+            return 1;
+        /* A kernel may count no swap. Then there is nothing to say, and a swappiness of 0 has to do. */
+        if (v2) {
+            (void)put(dir, "memory.swap.max", "0");
+            (void)put(dir, "memory.oom.group", "1");
+        } else if (put_number(dir, "memory.memsw.limit_in_bytes", l->memory_bytes) != 0) {
+            (void)put(dir, "memory.swappiness", "0");
+        }
+        return 0;
+    default:
+        return put_number(dir, "pids.max", l->processes);
+    }
+}
+
+int confine_make(struct confined *ret, const char *root, const struct usage_limits *l,
+                 const char *name, char *why, size_t why_size)
+{
+    struct cgroup_mount mounts[CGROUP_MOUNTS_MAX];
+    unsigned n = cgroup_mounts(root, mounts);
+    bool prepared = false;
+    *ret = (struct confined){0};
+    for (int kind = 0; kind < CONFINE_KINDS; kind++) {
+        char above[PATH_MAX], *dir = ret->dirs[kind];
+        if (!is_wanted(l, kind))
+            continue;
+        const struct cgroup_mount *m = find_mount(root, mounts, n, kind);
+        if (m == NULL) {
+            snprintf(why, why_size,
+                     "this host cannot limit %s: the cgroup controller is not available",
+                     names[kind]);
+            confine_remove(ret);
+            return 1;
+        }
+        (m->v2 ? find_v2 : find_v1)(above, root, m);
+        if (m->v2) {
+            prepared = prepared || prepare_v2(above, root, m) == 0;
+            ret->v2 = true;
+        } else {
+            mkdir(above, 0755);
+        }
+        if (snprintf(dir, PATH_MAX, "%s/%s", above, name) >= PATH_MAX ||
+            (mkdir(dir, 0755) != 0 && errno != EEXIST) || limit(dir, m->v2, l, kind) != 0) {
+            snprintf(why, why_size, "this host cannot limit %s: %s: %s", names[kind], dir,
+                     strerror(errno));
+            confine_remove(ret);
+            return 1;
+        }
+        set_idle(above, false);
+    }
+    return 0;
+}
+
+/* False: no cgroup2 is mounted. */
+static bool find_unified(char ret[PATH_MAX], const char *name, bool create_parent)
+{
+    struct cgroup_mount mounts[CGROUP_MOUNTS_MAX];
+    unsigned n = cgroup_mounts("", mounts), i = 0;
+    char above[PATH_MAX];
+    while (i < n && !mounts[i].v2)
+        i++;
+    errno = ENOENT;
+    if (i == n)
+        return false;
+    find_v2(above, "", &mounts[i]);
+    if (create_parent && has_systemd(""))
+        (void)enter_scope(above);
+    else if (create_parent)
+        mkdir(above, 0755);
+    return snprintf(ret, PATH_MAX, "%s/%s", above, name) < PATH_MAX;
+}
+
+int confine_make_unified(struct confined *c, const char *name)
+{
+    if (find_unified(c->unified, name, /* create_parent= */ true) &&
+        (mkdir(c->unified, 0755) == 0 || errno == EEXIST))
+        return 0;
+    c->unified[0] = '\0';
+    return 1;
+}
+
+int confine_join_unified(const char *name)
+{
+    char dir[PATH_MAX];
+    return find_unified(dir, name, /* create_parent= */ false) && access(dir, F_OK) == 0 &&
+           put(dir, "cgroup.procs", "0") != 0;
+}
+
+int confine_place(char ret[PATH_MAX], const char *root, const char *name)
+{
+    char path[PATH_MAX], above[PATH_MAX];
+    struct cgroup_mount top = {.point = "/sys/fs/cgroup", .v2 = true};
+    struct statfs s;
+    snprintf(path, sizeof path, "%s%s", root, top.point);
+    if (statfs(path, &s) != 0)
+        return 1;
+    end_idling(root);
+    if (s.f_type != CGROUP2_SUPER_MAGIC) { /* v1, or both: relative to this process's own */
+        snprintf(ret, PATH_MAX, FOLDER "/%s", name);
+        return 0;
+    }
+    find_v2(above, root, &top);
+    snprintf(ret, PATH_MAX, "%s/%s", has_systemd(root) ? SCOPE : "/" FOLDER, name);
+    return has_systemd(root) && prepare_v2(above, root, &top) != 0;
+}
+
+int confine_enter(const struct confined *c)
+{
+    for (int kind = 0; kind < CONFINE_KINDS; kind++)
+        if (c->dirs[kind][0] != '\0' && put(c->dirs[kind], "cgroup.procs", "0") != 0)
+            return 1;
+    return c->unified[0] != '\0' && put(c->unified, "cgroup.procs", "0") != 0;
+}
+
+bool confine_ran_out(const struct confined *c)
+{
+    static const char counter[] = "oom_kill ";
+    char text[512];
+    if (c->dirs[CONFINE_MEMORY][0] == '\0')
+        return false;
+    get(text, sizeof text, c->dirs[CONFINE_MEMORY], c->v2 ? "memory.events" : "memory.oom_control");
+    for (const char *line = text; line != NULL && *line != '\0'; line = strchr(line, '\n')) {
+        line += *line == '\n';
+        if (strncmp(line, counter, strlen(counter)) == 0)
+            return strtoull(line + strlen(counter), NULL, 10) > 0;
+    }
+    return false;
+}
+
+int confine_watch(const struct confined *c)
+{
+    const char *dir = c->dirs[CONFINE_MEMORY];
+    char path[PATH_MAX + 32], both[32];
+    if (c->v2 || dir[0] == '\0')
+        return -1;
+    snprintf(path, sizeof path, "%s/memory.oom_control", dir);
+    int control = open(path, O_RDONLY | O_CLOEXEC);
+    int fd = control >= 0 ? eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK) : -1;
+    snprintf(both, sizeof both, "%d %d", fd, control);
+    if (fd >= 0 && put(dir, "cgroup.event_control", both) != 0) {
+        close(fd);
+        fd = -1;
+    }
+    if (control >= 0)
+        close(control);
+    return fd;
+}
+
+bool confine_heard(const struct confined *c, int watch_fd)
+{
+    eventfd_t times;
+    (void)eventfd_read(watch_fd, &times);
+    for (int tries = 0; tries < 50 && !confine_ran_out(c);
+         tries++) /* the kernel tells first, and kills then */
+        nanosleep(&(struct timespec){.tv_nsec = 10 * 1000 * 1000}, NULL);
+    return confine_ran_out(c);
+}
+
+/* ---- the end ---- */
+
+static void kill_all(const char *dir)
+{
+    char path[PATH_MAX + 16];
+    int pid;
+    if (put(dir, "cgroup.kill", "1") == 0) /* v2 */
+        return;
+    snprintf(path, sizeof path, "%s/cgroup.procs", dir);
+    FILE *file = fopen(path, "re");
+    while (file != NULL && fscanf(file, "%d", &pid) == 1)
+        if (pid > 1)
+            kill(pid, SIGKILL);
+    if (file != NULL)
+        fclose(file);
+}
+
+static void remove_group(const char *dir)
+{
+    for (int tries = 0; tries < 50 && rmdir(dir) != 0 && errno == EBUSY; tries++) {
+        kill_all(dir);
+        nanosleep(&(struct timespec){.tv_nsec = 2 * 1000 * 1000}, NULL);
+    }
+}
+
+void confine_remove(const struct confined *c)
+{
+    for (int kind = 0; kind < CONFINE_KINDS; kind++)
+        if (c->dirs[kind][0] != '\0')
+            remove_group(c->dirs[kind]);
+    if (c->unified[0] != '\0')
+        remove_group(c->unified);
+}
+
+void confine_sweep(const char *root, const char *name)
+{
+    struct cgroup_mount mounts[CGROUP_MOUNTS_MAX];
+    unsigned n = cgroup_mounts(root, mounts);
+    for (unsigned i = 0; i < n; i++) {
+        char above[PATH_MAX], dir[PATH_MAX + 64];
+        (mounts[i].v2 ? find_v2 : find_v1)(above, root, &mounts[i]);
+        snprintf(dir, sizeof dir, "%s/%s", above, name);
+        remove_group(dir);
+    }
+}

@@ -1,0 +1,152 @@
+#include "workload/runtime/exec_plan.h"
+
+#include "core/network/network_range.h"
+#include "lib/base/own_user.h"
+#include "lib/os/procfs.h"
+#include "workload/runtime/init_call.h"
+#include "workload/runtime/procenv.h"
+#include "workload/runtime/rundir.h"
+#include "workload/runtime/runsecrets.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+/* Adds the secrets, which the instance's kith-run holds. *ret_runner: that process, if the instance has mounts of its
+ * own there. False: it has ended. */
+static bool ask_runner(struct run_intent *intent, const char *dir, uint32_t *ret_runner,
+                       struct arena *mem)
+{
+    struct run_state state;
+    struct run_secrets all = {0};
+    bool isolated = own_user_parse(intent->user) != 0;
+    if (!intent->secrets && !isolated)
+        return true;
+    if (!rundir_state(dir, &state, mem) ||
+        procfs_start_time((pid_t)state.runner_pid) != state.runner_start ||
+        (intent->secrets && !runsecrets_get(&all, (pid_t)state.runner_pid, &intent->instance, mem)))
+        return false;
+    runsecrets_add(intent, &all, mem);
+    if (isolated || runsecrets_have_files(&all))
+        *ret_runner = state.runner_pid;
+    return true;
+}
+
+char **exec_plan_env(const struct exec_plan *p, const struct pair *service, uint32_t service_n,
+                     uint32_t runner, struct arena *mem)
+{
+    char *own[] = {arena_printf(mem, RUNDIR_MARKER "=%s", ulid_text(&p->instance).s),
+                   arena_printf(mem, RUNDIR_CHECK "=" RUNDIR_CHECK_FORMAT, (int64_t)p->timeout_ms,
+                                p->open_files),
+                   runner != 0 ? arena_printf(mem, RUNDIR_MOUNTS "=%" PRIu32, runner) : NULL, NULL};
+    return root_env_make(own, service, service_n, mem);
+}
+
+bool exec_plan(const struct exec_plan *p, char ***ret_argv, char ***ret_env, struct arena *mem)
+{
+    char run[RUNDIR_PATH_MAX], dir[RUNDIR_PATH_MAX], state[RUNDIR_PATH_MAX];
+    struct ulid_text id = ulid_text(&p->instance);
+    struct run_intent intent;
+    uint32_t runner = 0;
+    char **argv = arena_array(mem, p->argv_n + 7, sizeof *argv);
+    unsigned n = 0;
+    if (!rundir_path(run, p->data, "run", NULL) || !rundir_path(dir, run, id.s, NULL) ||
+        !rundir_path(state, dir, "state", NULL) || access(state, F_OK) != 0 ||
+        !rundir_intent(dir, &intent, mem))
+        return false;
+    bool boxed = intent.container.image.len > 0;
+    if (!boxed && !ask_runner(&intent, dir, &runner, mem))
+        return false;
+    struct procenv_directories directories = procenv_directories(mem, p->data, &intent);
+    if (boxed)
+        directories.data = "";
+    argv[n++] = arena_printf(mem, "%s", p->kith_run);
+    if (!boxed && intent.network.mark != 0) {
+        argv[n++] = arena_printf(mem, "join");
+        argv[n++] = arena_printf(mem, "%s", id.s);
+    }
+    argv[n++] = arena_printf(mem, "%s", boxed ? "call" : "check");
+    if (boxed) {
+        argv[n++] = arena_printf(mem, "%s/boxes/%s", p->data, id.s);
+    } else {
+        argv[n++] = arena_str(mem, intent.ids.len > 0 ? intent.ids : intent.user);
+        argv[n++] = arena_str(mem, intent.data_dir);
+    }
+    for (uint32_t i = 0; i < p->argv_n; i++)
+        argv[n++] = arena_str(mem, procenv_resolve(mem, p->argv[i], &directories));
+    argv[n] = NULL;
+    *ret_argv = argv;
+    *ret_env = exec_plan_env(p, intent.env, boxed ? 0 : intent.env_n, runner, mem);
+    return true;
+}
+
+/* False: its process is not there, or another one has its number by now. */
+static bool state_of(const struct exec_plan *p, struct run_state *ret, struct arena *mem)
+{
+    char run[RUNDIR_PATH_MAX], dir[RUNDIR_PATH_MAX];
+    return rundir_path(run, p->data, "run", NULL) &&
+           rundir_path(dir, run, ulid_text(&p->instance).s, NULL) && rundir_state(dir, ret, mem) &&
+           ret->pid != 0 && procfs_start_time((pid_t)ret->pid) == ret->start;
+}
+
+bool exec_plan_profile(const struct exec_plan *p, uint32_t for_ms, char ***ret_argv,
+                       char ***ret_env, struct arena *mem)
+{
+    struct run_state state = {.pid = (uint32_t)getpid()};
+    const char *slash = strrchr(p->kith_run, '/');
+    char **argv = arena_array(mem, 5, sizeof *argv);
+    if (!ulid_is_zero(&p->instance) && !state_of(p, &state, mem))
+        return false;
+    argv[0] = arena_printf(mem, "%.*skith-profile", slash ? (int)(slash + 1 - p->kith_run) : 0,
+                           p->kith_run);
+    argv[1] = arena_printf(mem, "%" PRIu32, state.pid);
+    argv[2] = arena_printf(mem, "%" PRIu32, for_ms);
+    if (state.runner_pid != 0) /* what has lost its parent is kith-run's child */
+        argv[3] = arena_printf(mem, "%" PRIu32, state.runner_pid);
+    *ret_argv = argv;
+    *ret_env = root_env_make(/* own= */ NULL, /* service= */ NULL, 0, mem);
+    return true;
+}
+
+bool exec_plan_connect(const struct exec_plan *p, uint16_t port, char ***ret_argv, char ***ret_env,
+                       struct arena *mem)
+{
+    char **argv = arena_array(mem, 6, sizeof *argv);
+    struct run_intent intent;
+    struct run_state state;
+    if (!state_of(p, &state, mem) ||
+        !rundir_intent(arena_printf(mem, "%s/run/%s", p->data, ulid_text(&p->instance).s), &intent,
+                       mem))
+        return false;
+    for (uint32_t i = 0; i < intent.container.listens_n; i++) {
+        if (intent.container.listens[i].inside == port) {
+            port = intent.container.listens[i].port;
+            break;
+        }
+    }
+    argv[0] = arena_printf(mem, "%s", p->kith_run);
+    argv[1] = arena_printf(mem, "connect");
+    argv[2] =
+        arena_printf(mem, "%" PRIu32, intent.network.mode == NETWORK_MODE_HOST ? 0 : state.pid);
+    argv[3] = intent.network.address ? arena_printf(mem, "%s", ipv4_text(intent.network.address).s)
+                                     : arena_str(mem, intent.network.host_address);
+    argv[4] = arena_printf(mem, "%u", port);
+    *ret_argv = argv;
+    *ret_env = root_env_make(/* own= */ NULL, /* service= */ NULL, 0, mem);
+    return true;
+}
+
+bool exec_plan_attach(const struct exec_plan *p, char ***ret_argv, char ***ret_env,
+                      struct arena *mem)
+{
+    char **argv = arena_array(mem, 5, sizeof *argv);
+    argv[0] = arena_printf(mem, "%s", p->kith_run);
+    argv[1] = arena_printf(mem, "call");
+    argv[2] =
+        arena_printf(mem, "%s/boxes/%s/" INIT_CALL_ATTACH, p->data, ulid_text(&p->instance).s);
+    argv[3] = arena_printf(mem, "-"); /* no program is run */
+    *ret_argv = argv;
+    *ret_env = root_env_make(/* own= */ NULL, /* service= */ NULL, 0, mem);
+    return access(arena_printf(mem, "%s/control", argv[2]), F_OK) == 0;
+}

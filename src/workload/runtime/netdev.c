@@ -1,0 +1,118 @@
+#include "workload/runtime/netdev.h"
+
+#include <net/if.h>
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/rtnetlink.h>
+#include <string.h>
+#include <unistd.h>
+
+static int call_unless(struct netlink *n, int harmless)
+{
+    int error = netlink_call(n, /* visit= */ NULL, /* arg= */ NULL);
+
+    return error == harmless ? 0 : error;
+}
+
+void netdev_begin(struct netlink *n, uint16_t type, uint16_t flags, const char *name)
+{
+    netlink_begin(n, type, flags, &(struct ifinfomsg){0}, sizeof(struct ifinfomsg));
+    netlink_put_str(n, IFLA_IFNAME, name);
+}
+
+int netdev_add(struct netlink *n, const char *name, const char *kind)
+{
+    netdev_begin(n, RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL, name);
+    size_t info = netlink_nest(n, IFLA_LINKINFO);
+
+    netlink_put_str(n, IFLA_INFO_KIND, kind);
+    netlink_nest_end(n, info);
+    return call_unless(n, EEXIST);
+}
+
+int netdev_delete(struct netlink *n, const char *name)
+{
+    netdev_begin(n, RTM_DELLINK, 0, name);
+    return call_unless(n, ENODEV);
+}
+
+int netdev_up(struct netlink *n, const char *name, uint32_t mtu)
+{
+    struct ifinfomsg link = {.ifi_flags = IFF_UP, .ifi_change = IFF_UP};
+
+    netlink_begin(n, RTM_NEWLINK, 0, &link, sizeof link);
+    netlink_put_str(n, IFLA_IFNAME, name);
+    if (mtu)
+        netlink_put_u32(n, IFLA_MTU, mtu);
+    return call_unless(n, 0);
+}
+
+int netdev_add_address(struct netlink *n, const char *name, uint32_t own, uint32_t peer)
+{
+    struct ifaddrmsg a = {
+        .ifa_family = AF_INET, .ifa_prefixlen = 32, .ifa_index = if_nametoindex(name)};
+
+    netlink_begin(n, RTM_NEWADDR, NLM_F_CREATE | NLM_F_EXCL, &a, sizeof a);
+    netlink_put_ipv4(n, IFA_LOCAL, own);
+    netlink_put_ipv4(n, IFA_ADDRESS, peer);
+    return call_unless(n, EEXIST);
+}
+
+int netdev_route(struct netlink *n, const struct netdev_route *route, bool add)
+{
+    struct rtmsg r = {
+        .rtm_family = AF_INET,
+        .rtm_dst_len = (uint8_t)route->bits,
+        .rtm_table = RT_TABLE_MAIN,
+        .rtm_protocol =
+            RTPROT_KERNEL, /* systemd-networkd deletes foreign routes of other protocols */
+        .rtm_scope = route->link != NULL && !route->gateway ? RT_SCOPE_LINK : RT_SCOPE_UNIVERSE,
+        .rtm_type = route->link != NULL ? RTN_UNICAST : RTN_UNREACHABLE,
+        .rtm_flags = route->gateway ? RTNH_F_ONLINK : 0};
+
+    netlink_begin(n, add ? RTM_NEWROUTE : RTM_DELROUTE, add ? NLM_F_CREATE | NLM_F_EXCL : 0, &r,
+                  sizeof r);
+    netlink_put_ipv4(n, RTA_DST, route->to);
+    if (route->link != NULL)
+        netlink_put_u32(n, RTA_OIF, if_nametoindex(route->link));
+    if (route->gateway)
+        netlink_put_ipv4(n, RTA_GATEWAY, route->gateway);
+    if (route->source)
+        netlink_put_ipv4(n, RTA_PREFSRC, route->source);
+    if (route->metric)
+        netlink_put_u32(n, RTA_PRIORITY, route->metric);
+    return call_unless(n, add ? EEXIST : ESRCH);
+}
+
+int netdev_sysctl(const char *value, const char *format, ...)
+{
+    struct buf path = {0};
+    va_list args;
+
+    buf_str(&path, "/proc/sys/net/");
+    va_start(args, format);
+    buf_vprintf(&path, format, args);
+    va_end(args);
+    int fd = open(buf_cstr(&path), O_WRONLY | O_CLOEXEC);
+    int error = fd < 0 || write(fd, value, strlen(value)) < 0 ? errno : 0;
+
+    if (fd >= 0)
+        close(fd);
+    buf_deinit(&path);
+    return error;
+}
+
+int netdev_prepare(const char *name)
+{
+    /* A link-local IPv6 address would lead to the host past the table. */
+    int error = netdev_sysctl("1", "ipv6/conf/%s/disable_ipv6", name);
+
+    if (error == ENOENT) /* the kernel has no IPv6 */
+        error = 0;
+    if (!error) /* published ports at 127.0.0.1, and the mesh */
+        error = netdev_sysctl("1", "ipv4/conf/%s/route_localnet", name);
+    if (!error) /* rp_filter has to pass the routing rule too */
+        error = netdev_sysctl("1", "ipv4/conf/%s/src_valid_mark", name);
+    return error ? error : netdev_sysctl("1", "ipv4/conf/%s/forwarding", name);
+}

@@ -1,0 +1,31 @@
+#ifndef KITH_RUNTIME_RESOLV_CONF_H
+#define KITH_RUNTIME_RESOLV_CONF_H
+/*
+ * The host's /etc/resolv.conf, and those of containers.
+ *
+ * DHCP clients replace the host's file, and a bind mount would keep the old one. So containers on the host's network
+ * mount a copy in the data directory, which kithd rewrites in place.
+ */
+#include "core/wire/gen/network.h"
+#include "lib/base/arena.h"
+#include "lib/base/buf.h"
+
+#define RESOLV_CONF_HOST "/etc/resolv.conf"
+#define RESOLV_CONF_COPY "resolv.conf" /* in the data directory */
+
+/* Appends the host's file; nothing if there is none. */
+void resolv_conf_read(struct buf *out);
+
+/* The words after a keyword, as resolv.conf(5) has them: of all such lines, but of the last one for "search". */
+uint32_t resolv_conf_words(struct bytes text, const char *keyword, const struct bytes **ret,
+                           struct arena *mem);
+
+/* Whether the container needs a file of its own. */
+bool resolv_conf_is_own(const struct network_start *network);
+void resolv_conf_write(struct buf *out, const struct network_start *network,
+                       struct bytes host_text);
+
+/* Makes the copy equal to the host's file. Without `create`, only if it exists. 0 or a positive errno. */
+int resolv_conf_follow(const char *data, bool create);
+
+#endif

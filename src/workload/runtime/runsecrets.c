@@ -1,0 +1,136 @@
+#include "workload/runtime/runsecrets.h"
+
+#include "workload/runtime/rundir.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define HELD_MAX (16 << 20) /* struct run_secrets with all its bounds reached stays below */
+
+const char *runsecrets_problem(const struct run_secrets *all, struct arena *mem)
+{
+    for (uint32_t i = 0; i < all->secrets_n; i++) {
+        const struct run_secret *s = &all->secrets[i];
+        if (s->use.variable.len && !s->use.file && s->value.len > 0 &&
+            memchr(s->value.data, 0, s->value.len) != NULL)
+            return arena_printf(
+                mem,
+                "the secret " BYTES_FMT
+                " contains a NUL byte, which a variable cannot hold: write " BYTES_FMT
+                ": {file: " BYTES_FMT "}",
+                BYTES_ARG(s->use.name), BYTES_ARG(s->use.variable), BYTES_ARG(s->use.name));
+    }
+    return NULL;
+}
+
+int runsecrets_hold(const struct run_secrets *all)
+{
+    struct buf out = {0};
+    int fd = memfd_create("kith-secrets", MFD_CLOEXEC);
+    if (fd < 0)
+        return -1;
+    run_secrets_encode(&out, all);
+    bool whole = write(fd, out.data, out.len) == (ssize_t)out.len;
+    explicit_bzero(out.data, out.len);
+    buf_deinit(&out);
+    if (whole)
+        return fd;
+    close(fd);
+    errno = ENOMEM;
+    return -1;
+}
+
+static struct bytes read_held(int fd, struct arena *mem)
+{
+    struct stat st;
+    if (fstat(fd, &st) != 0 || !S_ISREG(st.st_mode) || st.st_size <= 0 || st.st_size > HELD_MAX)
+        return (struct bytes){0};
+    uint8_t *data = arena_alloc(mem, (size_t)st.st_size);
+    ssize_t got = pread(fd, data, (size_t)st.st_size, 0);
+    return bytes_of(data, got > 0 ? (size_t)got : 0);
+}
+
+bool runsecrets_get(struct run_secrets *ret, pid_t runner, const struct ulid *instance,
+                    struct arena *mem)
+{
+    struct wire_error err;
+    int fd = runner == 0 ? RUNSECRETS_FD
+                         : open(arena_printf(mem, "/proc/%d/fd/%d", (int)runner, RUNSECRETS_FD),
+                                O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
+    if (fd < 0)
+        return false;
+    struct bytes held = read_held(fd, mem);
+    if (runner != 0)
+        close(fd);
+    return held.len > 0 && run_secrets_decode(ret, held, mem, &err) == 0 &&
+           ulid_equal(&ret->instance, instance);
+}
+
+struct bytes runsecrets_value(const struct run_secrets *all, struct bytes name)
+{
+    for (uint32_t i = 0; name.len > 0 && i < all->secrets_n; i++)
+        if (bytes_equal(all->secrets[i].use.name, name))
+            return all->secrets[i].value;
+    return (struct bytes){0};
+}
+
+bool runsecrets_have_files(const struct run_secrets *all)
+{
+    bool have = false;
+    for (uint32_t i = 0; i < all->secrets_n; i++)
+        have = have || all->secrets[i].use.file;
+    return have;
+}
+
+char *runsecrets_directory(const struct ulid *instance, struct arena *mem)
+{
+    return arena_printf(mem, "/dev/shm/kith-%s", ulid_text(instance).s);
+}
+
+struct pair runsecrets_variable(const struct run_secrets *all, uint32_t number, bool boxed,
+                                struct arena *mem)
+{
+    const struct run_secret *s = &all->secrets[number];
+    struct bytes value = s->value;
+    if (s->use.file) {
+        const char *folder =
+            boxed ? RUNSECRETS_IN_CONTAINER : runsecrets_directory(&all->instance, mem);
+        value = bytes_str(arena_printf(mem, "%s/" BYTES_FMT, folder, BYTES_ARG(s->use.name)));
+    } else if (s->use.name.len && value.len > 0 && value.data[value.len - 1] == '\n') {
+        value.len -= value.len > 1 && value.data[value.len - 2] == '\r' ? 2 : 1;
+    }
+    return (struct pair){.key = s->use.variable, .value = value};
+}
+
+void runsecrets_add(struct run_intent *intent, const struct run_secrets *all, struct arena *mem)
+{
+    struct pair *env = arena_array(mem, intent->env_n + all->secrets_n, sizeof *env);
+    for (uint32_t i = 0; i < intent->env_n; i++)
+        env[i] = intent->env[i];
+    for (uint32_t k = 0; k < all->secrets_n; k++) {
+        struct pair variable = runsecrets_variable(all, k, /* boxed= */ false, mem);
+        uint32_t i = 0;
+        if (variable.key.len == 0)
+            continue;
+        while (i < intent->env_n && !bytes_equal(env[i].key, variable.key))
+            i++;
+        env[i] = variable;
+        intent->env_n += i == intent->env_n;
+    }
+    intent->env = env;
+}
+
+/* Anybody can put a link of that name there. What is this user's nobody else can replace, since /dev/shm is sticky. */
+void runsecrets_remove(const struct ulid *instance)
+{
+    struct arena mem = {0};
+    struct stat st;
+    const char *folder = runsecrets_directory(instance, &mem);
+    if (lstat(folder, &st) == 0 && S_ISDIR(st.st_mode) && st.st_uid == geteuid())
+        rundir_remove(folder);
+    arena_deinit(&mem);
+}

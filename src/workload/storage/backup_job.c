@@ -1,0 +1,153 @@
+#include "workload/storage/backup_job.h"
+
+#include "daemon/transfer/move.h"
+#include "lib/base/volume_names.h"
+#include "workload/runtime/procenv.h"
+#include "workload/runtime/storage_layout.h"
+#include "workload/storage/subprocess.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+bool backup_job_fail(struct backup_job *job, const char *format, ...)
+{
+    struct buf why = {0}; /* the arguments may point into the former reason */
+    va_list args;
+
+    va_start(args, format);
+    buf_vprintf(&why, format, args);
+    va_end(args);
+    buf_deinit(&job->why);
+    job->why = why;
+    return false;
+}
+
+char *backup_job_path(struct backup_job *job, const char *name)
+{
+    return arena_printf(&job->mem, "%s/%s", job->workspace, name);
+}
+
+char *backup_job_source(struct backup_job *job, const struct backup_part *part)
+{
+    if (part->directory.len) {
+        const char *place =
+            procenv_data_dir(&job->mem, job->data, part->directory, job->order.slot);
+
+        return place ? arena_printf(&job->mem, "%s", pool_layout_follow(place, &job->mem)) : NULL;
+    }
+    return arena_printf(&job->mem, "%s/data/" VOLUMES_SERVICE "/%s/" STORAGE_VOLUME_FILES,
+                        job->data, ulid_text(&part->id).s);
+}
+
+struct backup_entries backup_job_list(struct backup_job *job, const char *directory)
+{
+    struct dirent **found = NULL;
+    int n = scandir(directory, &found, /* filter= */ NULL, alphasort);
+    struct backup_entry *items = arena_array(&job->mem, n > 0 ? (size_t)n : 1, sizeof(*items));
+    struct backup_entries all = {.items = items, .failed = n < 0};
+
+    for (int i = 0; i < n; i++) {
+        const char *path = arena_printf(&job->mem, "%s/%s", directory, found[i]->d_name);
+        const char *name = path + strlen(directory) + 1;
+
+        if (strcmp(name, ".") != 0 && strcmp(name, "..") != 0)
+            items[all.count++] = (struct backup_entry){name, path};
+        free(found[i]);
+    }
+    free(found);
+    return all;
+}
+
+bool backup_job_mkdir(struct backup_job *job, const char *path)
+{
+    return mkdir(path, 0700) == 0 || errno == EEXIST ||
+           backup_job_fail(job, "cannot create %s: %s", path, strerror(errno));
+}
+
+bool backup_job_lock(struct backup_job *job, const char *directory)
+{
+    int fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+    return (fd >= 0 && flock(fd, LOCK_EX) == 0) ||
+           backup_job_fail(job, "cannot lock %s: %s", directory, strerror(errno));
+}
+
+bool backup_job_rename(struct backup_job *job, const char *from, const char *to)
+{
+    return rename(from, to) == 0 ||
+           backup_job_fail(job, "cannot move %s to %s: %s", from, to, strerror(errno));
+}
+
+bool backup_job_sync(struct backup_job *job, const char *directory)
+{
+    int fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    bool ok = (fd >= 0 && syncfs(fd) == 0) ||
+              backup_job_fail(job, "cannot sync %s: %s", directory, strerror(errno));
+
+    if (fd >= 0)
+        close(fd);
+    return ok;
+}
+
+bool backup_job_remove(struct backup_job *job, const char *path)
+{
+    struct subprocess rm = {
+        .argv = (const char *[]){"rm", "-rf", "--one-file-system", "--", path, NULL}};
+    /* Only root can empty a read-only directory. Files keep their modes, since they may have other links. */
+    struct subprocess unprotect = {.argv = (const char *[]){"find", path, "-xdev", "-type", "d",
+                                                            "!", "-perm", "-700", "-exec", "chmod",
+                                                            "u+rwx", "{}", ";", NULL}};
+
+    if (access(path, F_OK) != 0 || subprocess_run(&rm, &job->mem) == 0)
+        return true;
+    return (geteuid() != 0 && subprocess_run(&unprotect, &job->mem) == 0 &&
+            subprocess_run(&rm, &job->mem) == 0) ||
+           backup_job_fail(job, "%s", subprocess_reason(&rm, &job->mem));
+}
+
+/* The reserve is that of a move: the registry and the services need a disk that takes writes. */
+static uint64_t reserve_of(const struct statvfs *disk)
+{
+    uint64_t reserve = (uint64_t)disk->f_blocks * disk->f_frsize / MOVE_RESERVE_SHARE;
+
+    return reserve < MOVE_RESERVE_MAX ? reserve : MOVE_RESERVE_MAX;
+}
+
+uint64_t backup_job_room(const char *directory)
+{
+    struct statvfs disk;
+
+    if (statvfs(directory, &disk) != 0)
+        return 0;
+    uint64_t left = (uint64_t)disk.f_bavail * disk.f_frsize;
+
+    return left > reserve_of(&disk) ? left - reserve_of(&disk) : 0;
+}
+
+bool backup_job_has_room(struct backup_job *job, const char *directory, uint64_t bytes,
+                         const char *what)
+{
+    struct statvfs disk;
+
+    if (statvfs(directory, &disk) != 0)
+        return backup_job_fail(job, "cannot measure %s: %s", directory, strerror(errno));
+    uint64_t left = (uint64_t)disk.f_bavail * disk.f_frsize, reserve = reserve_of(&disk);
+
+    if (left >= reserve && left - reserve >= bytes)
+        return true;
+    return backup_job_fail(job,
+                           "not enough disk space: %s needs %" PRIu64
+                           " MiB in %s, which has %" PRIu64 " MiB free and keeps %" PRIu64
+                           " MiB in reserve",
+                           what, (bytes >> 20) + 1, directory, left >> 20, reserve >> 20);
+}

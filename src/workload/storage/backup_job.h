@@ -1,0 +1,71 @@
+#ifndef KITH_BACKUP_JOB_H
+#define KITH_BACKUP_JOB_H
+/*
+ * One run of kith-backup, and where it keeps its files:
+ *
+ *     DATA/data/_backups/                       mode 0700, on the file system of the data
+ *         SERVICE-ID.SLOT/                      the workspace of a slot, locked by the task that uses it
+ *             copy/PART/                        the local copy that restic reads (local_copy.h)
+ *             stamp                             when that copy was last brought up to date
+ *             restore/PART/                     a snapshot that is about to replace the data
+ *         cache/                                restic's
+ *         replaced/REQUEST.SLOT/PART/           the data that a restore has replaced; Kith never deletes them
+ *
+ * A function that returns false has set the reason.
+ */
+#include "core/wire/gen/backup.h"
+#include "lib/base/buf.h"
+
+#define BACKUP_CACHE    "cache"
+#define BACKUP_REPLACED "replaced"
+#define BACKUP_COPY     "copy"
+#define BACKUP_STAMP    "stamp"
+#define BACKUP_RESTORE  "restore"
+
+struct backup_job {
+    struct backup_order order;
+    const char *data, *kith_run;
+    const char *root, *workspace;
+    struct backup_result result;
+    struct buf why;
+    struct arena mem;
+};
+
+/* Sets the reason, and returns false. */
+bool backup_job_fail(struct backup_job *job, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
+/* A path in the workspace. */
+char *backup_job_path(struct backup_job *job, const char *name);
+/* The directory that a part is a copy of. NULL: the order names an invalid one. */
+char *backup_job_source(struct backup_job *job, const struct backup_part *part);
+
+struct backup_entry {
+    const char *name, *path;
+};
+
+struct backup_entries {
+    const struct backup_entry *items;
+    size_t count;
+    bool failed; /* the directory could not be read */
+};
+
+/* The entries of a directory, in the job's memory. */
+struct backup_entries backup_job_list(struct backup_job *job, const char *directory);
+/* With mode 0700, unless it exists. */
+bool backup_job_mkdir(struct backup_job *job, const char *path);
+/* It is held until this process ends. A task that was killed may need a moment to let go. */
+bool backup_job_lock(struct backup_job *job, const char *directory);
+bool backup_job_rename(struct backup_job *job, const char *from, const char *to);
+/* Flushes the whole file system of a directory. */
+bool backup_job_sync(struct backup_job *job, const char *directory);
+/* Removes a tree, if it exists. */
+bool backup_job_remove(struct backup_job *job, const char *path);
+
+/* The bytes that the disk of a directory has free beyond its reserve. */
+uint64_t backup_job_room(const char *directory);
+/* Whether that is at least this much. `what` names the addition in the reason. */
+bool backup_job_has_room(struct backup_job *job, const char *directory, uint64_t bytes,
+                         const char *what);
+
+#endif

@@ -1,0 +1,89 @@
+#include "workload/storage/backup_task.h"
+
+#include "lib/base/volume_names.h"
+#include "workload/storage/pool_clone.h"
+#include "workload/storage/pool_snapshots.h"
+#include "workload/storage/pool_tasks.h"
+#include "workload/storage/restoring.h"
+#include "workload/storage/saving.h"
+
+#include <string.h>
+#include <sys/stat.h>
+
+static bool is_wanted(const struct backup_order *order, const char *name)
+{
+    for (uint32_t i = 0; i < order->wanted_n; i++) {
+        if (bytes_equal_str(order->wanted[i], name))
+            return true;
+    }
+    return name[0] == '.' || strcmp(name, BACKUP_REPLACED) == 0 ||
+           (order->wanted_n && strcmp(name, BACKUP_CACHE) == 0);
+}
+
+static bool sweep(struct backup_job *job)
+{
+    struct backup_entries all = backup_job_list(job, job->root);
+    bool ok = true;
+
+    for (size_t i = 0; i < all.count; i++) {
+        const char *path = all.items[i].path;
+
+        if (!is_wanted(&job->order, all.items[i].name))
+            ok = backup_job_lock(job, path) && backup_job_remove(job, path) && ok;
+    }
+    return ok;
+}
+
+/* Names of parts come from service specifications, which other peers have written. */
+static bool has_valid_parts(struct backup_job *job)
+{
+    for (uint32_t i = 0; i < job->order.parts_n; i++) {
+        const struct backup_part *part = &job->order.parts[i];
+        const char *name = arena_str(&job->mem, part->name);
+
+        if (!backup_job_source(job, part) || !*name || *name == '.' || strpbrk(name, "/,="))
+            return backup_job_fail(job, "invalid name " BYTES_FMT, BYTES_ARG(part->name));
+    }
+    return true;
+}
+
+static bool open_workspace(struct backup_job *job)
+{
+    const char *data = arena_printf(&job->mem, "%s/data", job->data);
+
+    job->workspace = job->root;
+    if (mkdir(data, 0711) == 0) /* services pass through it, whatever the umask */
+        chmod(data, 0711);
+    if (!backup_job_mkdir(job, job->root))
+        return false;
+    if (!job->order.workspace.len)
+        return true;
+    job->workspace =
+        arena_printf(&job->mem, "%s/" BYTES_FMT, job->root, BYTES_ARG(job->order.workspace));
+    return backup_job_mkdir(job, job->workspace) && backup_job_lock(job, job->workspace);
+}
+
+bool backup_task_run(struct backup_job *job, struct buf *out)
+{
+    static bool (*const tasks[])(struct backup_job *) = {
+        [BACKUP_TASK_PREPARE] = saving_prepare,    [BACKUP_TASK_CAPTURE] = saving_capture,
+        [BACKUP_TASK_UPLOAD] = saving_upload,      [BACKUP_TASK_FETCH] = restoring_fetch,
+        [BACKUP_TASK_REPLACE] = restoring_replace, [BACKUP_TASK_SECRETS] = restoring_secrets};
+
+    job->root = arena_printf(&job->mem, "%s/data/" BACKUPS_SERVICE, job->data);
+    if (job->order.task == BACKUP_TASK_SWEEP)
+        return sweep(job);
+    if (job->order.task == BACKUP_TASK_POOL)
+        return pool_tasks_run(job, out);
+    if (job->order.task == BACKUP_TASK_SNAPSHOTS)
+        return ulid_is_zero(&job->order.snapshots.clone) ? pool_snapshots_run(job, out)
+                                                         : pool_clone_run(job);
+    if (!has_valid_parts(job) || !open_workspace(job))
+        return false;
+    if (job->order.task == BACKUP_TASK_LIST)
+        return restoring_list(job, out);
+    if (!tasks[job->order.task](job))
+        return false;
+    backup_result_encode(out, &job->result);
+    return true;
+}

@@ -1,0 +1,230 @@
+#include "workload/storage/local_copy.h"
+
+#include "lib/os/clock.h"
+#include "lib/os/procfs.h"
+#include "workload/runtime/beneath.h"
+#include "workload/runtime/rundir.h"
+#include "workload/storage/subprocess.h"
+#include "workload/storage/tree_scan.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define MARGIN_S  2 /* the kernel stamps files by a coarse clock */
+#define DEPTH_MAX 256
+#define DIRECTORY (O_RDONLY | O_DIRECTORY)
+
+enum { RSYNC_PARTIAL = 23, RSYNC_VANISHED = 24 };
+
+/* ---- what has to be copied ---- */
+
+static bool flush(int dir, const char *name)
+{
+    int fd = beneath_open(dir, name, O_RDONLY, BENEATH_NO_LINKS);
+    bool ok = fd < 0 || fdatasync(fd) == 0;
+
+    if (fd >= 0)
+        close(fd);
+    return ok;
+}
+
+/* Only root can write to a read-only directory. rsync restores its mode. */
+static bool discard(int copy, const char *name)
+{
+    return copy < 0 || unlinkat(copy, name, 0) == 0 || errno == ENOENT || errno == EISDIR ||
+           (errno == EACCES && fchmod(copy, 0700) == 0 &&
+            (unlinkat(copy, name, 0) == 0 || errno == EISDIR));
+}
+
+/* `copy` is -1 if the directory has no copy yet. */
+static bool scan_file(struct local_copy_pass *p, int source, int copy, const char *name,
+                      const struct stat *st)
+{
+    bool changed = st->st_ctim.tv_sec >= p->since_s;
+
+    if (changed && p->live && !flush(source, name))
+        return false;
+    if (changed && !discard(copy, name))
+        return false;
+    if (changed || copy < 0 || faccessat(copy, name, F_OK, AT_SYMLINK_NOFOLLOW) != 0)
+        p->bytes += (uint64_t)st->st_blocks * 512 / (st->st_nlink ? st->st_nlink : 1);
+    return true;
+}
+
+/* Closes both descriptors. False with errno. What vanishes meanwhile is left to rsync. */
+static bool scan(struct local_copy_pass *p, int source, int copy, unsigned depth)
+{
+    DIR *entries = source >= 0 && depth < DEPTH_MAX ? fdopendir(source) : NULL;
+    bool ok = entries || (source < 0 && (errno == ENOENT || errno == ENOTDIR || errno == ELOOP));
+    struct stat st;
+
+    errno = depth < DEPTH_MAX ? errno : ENAMETOOLONG;
+    for (const struct dirent *e; ok && entries && (e = readdir(entries)) != NULL;) {
+        if (strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0 ||
+            (depth == 0 && tree_scan_excludes(p->excluded, e->d_name)) ||
+            fstatat(source, e->d_name, &st, AT_SYMLINK_NOFOLLOW) != 0)
+            continue;
+        if (S_ISREG(st.st_mode)) {
+            ok = scan_file(p, source, copy, e->d_name, &st);
+        } else if (S_ISDIR(st.st_mode)) {
+            int below = copy < 0 ? -1 : beneath_open(copy, e->d_name, DIRECTORY, BENEATH_NO_LINKS);
+
+            ok = scan(p, beneath_open(source, e->d_name, DIRECTORY, BENEATH_NO_LINKS), below,
+                      depth + 1);
+        } else if (st.st_ctim.tv_sec >= p->since_s) { /* a snapshot may share its copy */
+            ok = discard(copy, e->d_name);
+        }
+    }
+    int error = errno;
+
+    if (entries)
+        closedir(entries);
+    else if (source >= 0)
+        close(source);
+    if (copy >= 0)
+        close(copy);
+    errno = error;
+    return ok;
+}
+
+/* ---- one directory ---- */
+
+static bool run_rsync(struct local_copy_pass *p, int view, const char *copy)
+{
+    struct backup_job *job = p->job;
+    enum { FIXED = 7, EXCLUDED_MAX = 4 };
+    const char *argv[FIXED + EXCLUDED_MAX + 1] = {
+        "rsync", "-aHAXS", "--numeric-ids", "--delete", "--modify-window=-1", "/proc/self/fd/0/",
+        copy};
+    struct subprocess rsync = {.argv = argv, .input = view};
+
+    for (size_t i = 0; p->excluded && i < EXCLUDED_MAX && p->excluded[i]; i++)
+        argv[FIXED + i] = arena_printf(&job->mem, "--exclude=/%s", p->excluded[i]);
+    int status = subprocess_run(&rsync, &job->mem);
+
+    p->partial |= status == RSYNC_PARTIAL;
+    if (status == 0 || (status == RSYNC_VANISHED && p->live) ||
+        (status == RSYNC_PARTIAL && !p->strict))
+        return true;
+    /* Its last line only counts the errors. */
+    const char *reason = *rsync.errors ? rsync.errors : subprocess_reason(&rsync, &job->mem);
+
+    return backup_job_fail(job, "cannot copy the data: %.*s", (int)strcspn(reason, "\n"), reason);
+}
+
+int64_t local_copy_stamp(void)
+{
+    return clock_wall_us() / KITH_SEC - MARGIN_S;
+}
+
+bool local_copy_directory(struct local_copy_pass *p, const char *path, const char *copy)
+{
+    struct backup_job *job = p->job;
+    int source = open(path, DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    int view = source >= 0 ? beneath_view(source) : -1;
+    bool ok = view >= 0;
+
+    p->bytes = 0;
+    if (ok)
+        ok = scan(p, source, open(copy, DIRECTORY | O_NOFOLLOW | O_CLOEXEC), /* depth= */ 0);
+    if (!ok)
+        backup_job_fail(job, "cannot read %s: %s", path, strerror(errno));
+    ok = ok && p->make_room(p->arg, p->bytes) && run_rsync(p, view, copy);
+    if (view >= 0)
+        close(view);
+    else if (source >= 0)
+        close(source);
+    return ok;
+}
+
+/* ---- all parts ---- */
+
+/* 0 if it is missing, or was written by a clock that has since been set back. */
+static int64_t read_stamp(struct backup_job *job)
+{
+    struct bytes text = rundir_read(job->workspace, BACKUP_STAMP, &job->mem);
+    int64_t stamp_s = strtoll(arena_str(&job->mem, text), NULL, 10);
+
+    return stamp_s <= clock_wall_us() / KITH_SEC ? stamp_s : 0;
+}
+
+/* A copy that does not fit is removed: the service needs the space more. */
+static bool check_room(void *arg, uint64_t bytes)
+{
+    struct local_copy_pass *p = arg;
+
+    if (backup_job_has_room(p->job, p->job->root, bytes, "the local copy"))
+        return true;
+    if (p->live)
+        (void)backup_job_remove(p->job, backup_job_path(p->job, BACKUP_COPY));
+    return false;
+}
+
+static bool copy_all(struct local_copy_pass *p)
+{
+    struct backup_job *job = p->job;
+    const char *copy = backup_job_path(job, BACKUP_COPY);
+
+    p->since_s = read_stamp(job);
+    p->make_room = check_room;
+    p->arg = p;
+    if (!backup_job_mkdir(job, copy))
+        return false;
+    for (uint32_t i = 0; i < job->order.parts_n; i++) {
+        const struct backup_part *part = &job->order.parts[i];
+
+        if (!local_copy_directory(
+                p, backup_job_source(job, part),
+                arena_printf(&job->mem, "%s/" BYTES_FMT, copy, BYTES_ARG(part->name))))
+            return false;
+    }
+    return true;
+}
+
+/* The copy is not synced, so after a power loss a file in it may have the right size and time but not its contents.
+ * The stamp therefore counts only within one boot, and for the same parts. */
+static const char *identity_of(struct backup_job *job)
+{
+    char boot[PROCFS_BOOT_ID_LEN + 1];
+    const char *text;
+
+    procfs_boot_id(boot);
+    text = arena_printf(&job->mem, " %s", boot);
+    for (uint32_t i = 0; i < job->order.parts_n; i++)
+        text =
+            arena_printf(&job->mem, "%s " BYTES_FMT "=%s", text,
+                         BYTES_ARG(job->order.parts[i].name), ulid_text(&job->order.parts[i].id).s);
+    return text;
+}
+
+bool local_copy_update(struct backup_job *job, bool strict)
+{
+    const char *identity = identity_of(job);
+    const char *former =
+        strchr(arena_str(&job->mem, rundir_read(job->workspace, BACKUP_STAMP, &job->mem)), ' ');
+    int64_t began_s = local_copy_stamp();
+    struct local_copy_pass p = {.job = job, .live = true, .strict = strict};
+
+    if ((!former || strcmp(former, identity) != 0) &&
+        (!backup_job_remove(job, backup_job_path(job, BACKUP_STAMP)) ||
+         !backup_job_remove(job, backup_job_path(job, BACKUP_COPY))))
+        return false;
+    if (!copy_all(&p))
+        return false;
+    const char *stamp =
+        arena_printf(&job->mem, "%" PRId64 "%s", p.partial ? p.since_s : began_s, identity);
+
+    return rundir_write(job->workspace, BACKUP_STAMP, bytes_str(stamp), /* sync= */ false) == 0 ||
+           backup_job_fail(job, "cannot write into %s: %s", job->workspace, strerror(errno));
+}
+
+bool local_copy_complete(struct backup_job *job)
+{
+    return copy_all(&(struct local_copy_pass){.job = job, .strict = true});
+}

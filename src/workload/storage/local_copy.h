@@ -1,0 +1,37 @@
+#ifndef KITH_BACKUP_LOCAL_COPY_H
+#define KITH_BACKUP_LOCAL_COPY_H
+/*
+ * The copy of a slot's data that restic reads. It is brought up to date while the service runs, and once more while
+ * that is paused. So the pause depends on what has changed, and not on the size of the data or on the network.
+ *
+ * rsync skips a file whose size and time are unchanged, but a write through mmap to a page that is already dirty
+ * changes neither. So each pass copies every file that has changed since the start of the last live pass. A live pass
+ * also flushes these files, which makes the kernel notice the next write to them.
+ */
+#include "workload/storage/backup_job.h"
+
+/* While the service runs. `strict`: no pass follows, so a file that cannot be copied is a failure. */
+bool local_copy_update(struct backup_job *job, bool strict);
+/* While it is paused. */
+bool local_copy_complete(struct backup_job *job);
+
+/* ---- one directory, also for other copies ---- */
+
+struct local_copy_pass {
+    struct backup_job *job;
+    bool live, strict;
+    int64_t since_s;             /* files that have changed since then are copied */
+    const char *const *excluded; /* as for tree_scan_excludes(), at most 4 */
+    /* Gets the size of what is about to be copied. False, with the job's reason, refuses that. */
+    bool (*make_room)(void *arg, uint64_t bytes);
+    void *arg;
+    /* Filled in: */
+    bool partial;   /* a file could not be copied */
+    uint64_t bytes; /* of the last directory */
+};
+
+/* What a later pass takes as `since_s` if a live one starts now and is not partial. */
+int64_t local_copy_stamp(void);
+bool local_copy_directory(struct local_copy_pass *p, const char *path, const char *copy);
+
+#endif

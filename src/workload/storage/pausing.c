@@ -1,0 +1,163 @@
+#include "workload/storage/pausing.h"
+
+#include "lib/base/mem.h"
+#include "lib/os/clock.h"
+#include "lib/os/procfs.h"
+#include "lib/os/spawn.h"
+#include "workload/runtime/rundir.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define LOOK_US 2000
+/* After this time a thread may still be in a system call, such as fsync(). A crash could have cut that call, too. */
+#define SETTLE_US (2 * KITH_SEC)
+
+enum { GUARD_TOLD, GUARD_TIMED_OUT };
+
+/* ---- the guard ---- */
+
+/* Children first, so that no parent sees one that is still stopped. */
+static void continue_all(const struct buf *stopped)
+{
+    struct procfs_process one;
+
+    for (size_t at = stopped->len; at >= sizeof(one); at -= sizeof(one)) {
+        memcpy(&one, stopped->data + at - sizeof(one), sizeof(one));
+        if (procfs_start_time_any(one.pid) == one.start_time)
+            kill(one.pid, SIGCONT);
+    }
+}
+
+/* It sends the signals itself, so none can arrive after it has continued the processes. */
+static int guard(int from, kith_time until_us)
+{
+    struct buf stopped = {0};
+    struct procfs_process one;
+    sigset_t all;
+
+    sigfillset(&all);
+    sigprocmask(SIG_BLOCK, &all, NULL);
+    setsid(); /* kithd kills the job's process group */
+    for (kith_time left_us; (left_us = until_us - clock_now_us()) > 0;) {
+        if (poll(&(struct pollfd){.fd = from, .events = POLLIN}, 1, (int)(left_us / KITH_MS) + 1) <=
+            0)
+            continue;
+        if (recv(from, &one, sizeof(one), 0) != sizeof(one)) {
+            continue_all(&stopped);
+            return GUARD_TOLD;
+        }
+        buf_append(&stopped, &one, sizeof(one));
+        if (procfs_start_time_any(one.pid) == one.start_time)
+            kill(one.pid, SIGSTOP);
+    }
+    continue_all(&stopped);
+    return GUARD_TIMED_OUT;
+}
+
+/* ---- stopping ---- */
+
+static bool is_among(const struct buf *known, const struct procfs_process *one)
+{
+    const struct procfs_process *all = (const void *)known->data;
+
+    for (size_t i = 0; i < known->len / sizeof(*all); i++) {
+        if (all[i].pid == one->pid && all[i].start_time == one->start_time)
+            return true;
+    }
+    return false;
+}
+
+/* One look at an instance. A process that somebody else has stopped stays so. False: one of its threads can still
+ * run. */
+static bool stop_instance(struct pausing *p, const struct run_state *state)
+{
+    bool patient = clock_now_us() < p->began_us + SETTLE_US, stopped = true;
+    struct procfs_process *all = NULL;
+    size_t count = procfs_start_time((pid_t)state->runner_pid) == state->runner_start
+                       ? procfs_descendants((pid_t)state->runner_pid, &all)
+                       : 0;
+
+    for (size_t i = 0; i < count; i++) {
+        enum procfs_motion motion = procfs_motion_of(all[i].pid);
+
+        if (motion != PROCFS_STOPPED && !is_among(&p->told, &all[i])) {
+            buf_append(&p->told, &all[i], sizeof(all[i]));
+            (void)send(p->to_guard, &all[i], sizeof(all[i]), MSG_NOSIGNAL);
+            stopped = false;
+        }
+        stopped = stopped && (motion == PROCFS_STOPPED || (motion == PROCFS_IN_KERNEL && !patient));
+    }
+    mem_free(all);
+    return stopped;
+}
+
+/* A process may fork between the list and its stop, so two looks in a row have to find nothing. */
+static bool stop_all(struct pausing *p, struct backup_job *job)
+{
+    struct run_state *states = arena_array(&job->mem, job->order.instances_n, sizeof(*states));
+    unsigned quiet = 0;
+
+    for (uint32_t i = 0; i < job->order.instances_n; i++) {
+        const char *id = arena_printf(&job->mem, "%s", ulid_text(&job->order.instances[i]).s);
+
+        if (!rundir_state(arena_printf(&job->mem, "%s/run/%s", job->data, id), &states[i],
+                          &job->mem))
+            return backup_job_fail(job, "the instance %s has just started or ended", id);
+    }
+    while (quiet < 2 && clock_now_us() < p->began_us + job->order.pause_ms * KITH_MS) {
+        bool stopped = true;
+
+        for (uint32_t i = 0; i < job->order.instances_n; i++)
+            stopped = stop_instance(p, &states[i]) && stopped;
+        quiet = stopped ? quiet + 1 : 0;
+        if (!stopped)
+            usleep(LOOK_US);
+    }
+    return quiet == 2 || backup_job_fail(job, "the service's processes did not stop");
+}
+
+bool pausing_begin(struct pausing *ret, struct backup_job *job)
+{
+    int pair[2];
+
+    *ret = (struct pausing){.began_us = clock_now_us()};
+    if (!job->order.instances_n)
+        return true;
+    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) != 0 ||
+        (ret->guard = spawn_fork(/* death_signal= */ 0)) < 0)
+        return backup_job_fail(job, "cannot start a process: %s", strerror(errno));
+    if (ret->guard == 0) {
+        close(pair[0]);
+        _exit(guard(pair[1], ret->began_us + job->order.pause_ms * KITH_MS));
+    }
+    close(pair[1]);
+    ret->to_guard = pair[0];
+    return stop_all(ret, job);
+}
+
+bool pausing_end(struct pausing *p, struct backup_job *job)
+{
+    int status = 0;
+
+    if (p->guard <= 0)
+        return true;
+    close(p->to_guard);
+    waitpid(p->guard, &status, 0);
+    job->result.paused_ms = (uint32_t)((clock_now_us() - p->began_us) / KITH_MS) + 1;
+    if (!WIFEXITED(status)) /* it was killed, so they have stayed paused */
+        continue_all(&p->told);
+    buf_deinit(&p->told);
+    if (!WIFEXITED(status) || WEXITSTATUS(status) == GUARD_TOLD)
+        return true;
+    return backup_job_fail(
+        job,
+        "copying the last changes took %u ms, and the service was continued after "
+        "%u ms: raise backup.pause, or back up a dump with `pause: off`",
+        job->result.paused_ms, job->order.pause_ms);
+}

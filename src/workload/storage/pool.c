@@ -1,0 +1,445 @@
+#include "workload/storage/pool.h"
+
+#include "lib/os/file.h"
+#include "workload/runtime/storage_layout.h"
+#include "workload/storage/pool_plain.h"
+#include "workload/storage/subprocess.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <linux/loop.h>
+#include <linux/magic.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/ioctl.h>
+#include <sys/mount.h>
+#include <sys/stat.h>
+#include <sys/statfs.h>
+#include <sys/sysmacros.h>
+#include <unistd.h>
+
+#define FIRST_BYTES         (UINT64_C(1) << 30)
+#define STEP_BYTES          (UINT64_C(64) << 20)
+#define MKFS_METADATA_BYTES (UINT64_C(8) << 20)
+#define BALANCE_BYTES       (UINT64_C(384) << 20) /* unallocated; a balance without space can abort */
+#define DIRECTORY           (O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+
+static bool fail(struct pool *p, const char *verb, const char *path)
+{
+    return backup_job_fail(p->job, "cannot %s %s: %s", verb, path, strerror(errno));
+}
+
+static bool is_btrfs(const char *path)
+{
+    struct statfs fs;
+
+    return statfs(path, &fs) == 0 && (uint32_t)fs.f_type == BTRFS_SUPER_MAGIC;
+}
+
+static bool is_mounted(const struct pool *p)
+{
+    struct stat root, above;
+
+    return stat(p->root, &root) == 0 && stat(p->above, &above) == 0 &&
+           root.st_dev != above.st_dev && is_btrfs(p->root);
+}
+
+static void locate(struct pool *p, struct backup_job *job)
+{
+    *p = (struct pool){.job = job, .above = arena_printf(&job->mem, "%s/data", job->data)};
+    p->root = arena_printf(&job->mem, "%s/" POOL_DIRECTORY, p->above);
+    p->image = arena_printf(&job->mem, "%s/" POOL_IMAGE, p->above);
+}
+
+bool pool_exists(struct backup_job *job)
+{
+    struct pool p;
+
+    locate(&p, job);
+    return access(p.image, F_OK) == 0 || is_btrfs(p.root) || pool_plain_read(&p);
+}
+
+/* Serializes mounts and changes of size. The caller closes the descriptor. -1: it has failed. */
+static int lock_image(struct pool *p)
+{
+    int fd = open(p->above, DIRECTORY);
+
+    if (fd >= 0 && flock(fd, LOCK_EX) == 0)
+        return fd;
+    fail(p, "lock", p->above);
+    if (fd >= 0)
+        close(fd);
+    return -1;
+}
+
+/* ---- creating and mounting ---- */
+
+static bool allocate(struct pool *p, const char *path, uint64_t bytes)
+{
+    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    bool ok = (fd >= 0 && fallocate(fd, 0, 0, (off_t)bytes) == 0 && fsync(fd) == 0) ||
+              fail(p, "allocate", path);
+
+    if (fd >= 0)
+        close(fd);
+    return ok;
+}
+
+static bool create_image(struct pool *p)
+{
+    struct backup_job *job = p->job;
+    const char *draft = arena_printf(&job->mem, "%s.new", p->image);
+    struct subprocess mkfs = {.argv = (const char *[]){"mkfs.btrfs", "--quiet", "--nodiscard",
+                                                       "--metadata=single", "--data=single", draft,
+                                                       NULL}};
+
+    (void)unlink(draft);
+    bool ok = backup_job_has_room(job, p->above, FIRST_BYTES, "the pool") &&
+              allocate(p, draft, FIRST_BYTES);
+
+    if (ok && subprocess_run(&mkfs, &job->mem) != 0)
+        ok =
+            backup_job_fail(job, "cannot create the pool: %s", subprocess_reason(&mkfs, &job->mem));
+    ok = ok && allocate(p, draft, FIRST_BYTES);
+    if (ok && (errno = -file_replace(draft, p->image)) != 0)
+        ok = fail(p, "create", p->image);
+    (void)unlink(draft);
+    return ok;
+}
+
+/* Another mount namespace may still have the image mounted, and two loop devices on it would corrupt it. Some file
+ * systems have no direct I/O. NULL: it has failed. */
+static const char *attach(struct pool *p)
+{
+    struct arena *mem = &p->job->mem;
+    const char *argv[] = {
+        "losetup", "--find",         "--show", "--nooverlap", "--sector-size=4096",
+        p->image,  "--direct-io=on", NULL};
+    struct subprocess losetup = {.argv = argv};
+
+    if (subprocess_run(&losetup, mem) != 0) {
+        argv[sizeof(argv) / sizeof(*argv) - 2] = NULL;
+        subprocess_run(&losetup, mem);
+    }
+    char *device = arena_str(mem, losetup.output);
+
+    device[strcspn(device, "\n")] = '\0';
+    if (losetup.status == 0)
+        return device;
+    backup_job_fail(p->job, "no loop device for the pool: %s", subprocess_reason(&losetup, mem));
+    return NULL;
+}
+
+static bool mount_image(struct pool *p)
+{
+    const char *device = attach(p);
+
+    if (!device)
+        return false;
+    int loop = open(device, O_RDONLY | O_CLOEXEC);
+    bool ok = mount(device, p->root, "btrfs", MS_NOATIME, "nodiscard") == 0;
+
+    if (!ok && errno == ENODEV)
+        backup_job_fail(p->job, "this host's kernel has no btrfs: try `modprobe btrfs`");
+    else if (!ok)
+        backup_job_fail(p->job, "cannot mount %s: %s; `dmesg` has the cause", p->image,
+                        strerror(errno));
+    if (loop >= 0) { /* the kernel detaches a busy device when its last user is gone */
+        (void)ioctl(loop, LOOP_CLR_FD);
+        close(loop);
+    }
+    return ok;
+}
+
+static bool is_absent(const char *path)
+{
+    struct stat st;
+
+    return lstat(path, &st) != 0 && errno == ENOENT;
+}
+
+static bool provide_btrfs(struct pool *p)
+{
+    if (geteuid() != 0)
+        return backup_job_fail(p->job, "%s is a btrfs pool, which needs kithd to run as root",
+                               p->root);
+    bool is_new = mkdir(p->root, 0700) == 0;
+
+    if (!is_new && errno != EEXIST)
+        return fail(p, "create", p->root);
+    if (access(p->image, F_OK) != 0 && is_btrfs(p->root)) {
+        p->image = NULL;
+        return true;
+    }
+    if (is_mounted(p))
+        return true;
+    if (access(p->image, F_OK) != 0 && !create_image(p)) {
+        if (is_new) /* otherwise it shows that there was an image */
+            (void)rmdir(p->root);
+        return false;
+    }
+    return mount_image(p) && (chmod(p->root, POOL_PASSAGE) == 0 || fail(p, "protect", p->root));
+}
+
+static bool provide(struct pool *p, bool create)
+{
+    if (!create && !pool_exists(p->job))
+        return backup_job_fail(p->job, "the pool %s is missing", p->image);
+    if (!is_absent(p->image))
+        return provide_btrfs(p);
+    const char *reason = is_absent(p->root) ? pool_plain_reason(p, is_btrfs(p->above)) : NULL;
+
+    if (reason && !pool_plain_create(p, reason))
+        return false;
+    p->fallback = pool_plain_read(p);
+    if (!p->fallback)
+        return provide_btrfs(p);
+    p->image = NULL;
+    return true;
+}
+
+bool pool_open(struct pool *p, struct backup_job *job, bool create)
+{
+    locate(p, job);
+    if (mkdir(p->above, 0711) == 0) /* services pass through it, whatever the umask */
+        chmod(p->above, 0711);
+
+    const char *path = arena_printf(&job->mem, "%s.lock", p->root);
+
+    p->users = open(path, O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
+    if (p->users < 0 || flock(p->users, LOCK_SH) != 0)
+        return fail(p, "lock", path);
+    int lock = lock_image(p);
+    bool ok = lock >= 0 && provide(p, create);
+
+    if (lock >= 0)
+        close(lock);
+    return ok;
+}
+
+bool pool_remove_if_empty(struct pool *p)
+{
+    bool is_alone = flock(p->users, LOCK_EX | LOCK_NB) == 0;
+
+    if (backup_job_list(p->job, p->root).count > (p->fallback ? 1 : 0))
+        return true;
+    if (!is_alone)
+        return backup_job_fail(p->job, "cannot delete the empty pool %s: another task uses it",
+                               p->root);
+    if (p->fallback) {
+        pool_plain_remove(p);
+        return true;
+    }
+    /* This process still holds the lock of the set that it has deleted. */
+    if (p->image && (umount2(p->root, MNT_DETACH) != 0 || unlink(p->image) != 0))
+        return fail(p, "delete", p->image);
+    (void)rmdir(p->root);
+    return true;
+}
+
+/* ---- growing ---- */
+
+static bool resize(struct pool *p)
+{
+    struct btrfs_ioctl_dev_info_args device = {.devid = 1};
+    struct btrfs_ioctl_vol_args size = {.name = "max"};
+    int root = open(p->root, DIRECTORY), loop = -1;
+
+    if (root >= 0 && ioctl(root, BTRFS_IOC_DEV_INFO, &device) == 0)
+        loop = open((const char *)device.path, O_RDWR | O_CLOEXEC);
+    bool ok = (loop >= 0 && ioctl(loop, LOOP_SET_CAPACITY) == 0 &&
+               ioctl(root, BTRFS_IOC_RESIZE, &size) == 0) ||
+              fail(p, "enlarge", p->root);
+
+    if (loop >= 0)
+        close(loop);
+    if (root >= 0)
+        close(root);
+    return ok;
+}
+
+/* It takes twice the headroom if the disk has that, so that it grows seldom. */
+static bool grow(struct pool *p, const struct stat *image, uint64_t lacking, uint64_t headroom)
+{
+    uint64_t size = (uint64_t)image->st_size, more = lacking + headroom;
+    uint64_t room = backup_job_room(p->above);
+
+    more = (more + STEP_BYTES - 1) / STEP_BYTES * STEP_BYTES;
+    if (more > room)
+        more = room / STEP_BYTES * STEP_BYTES;
+    if (more && !(allocate(p, p->image, size + more) && resize(p)))
+        return false;
+    return more >= lacking || backup_job_has_room(p->job, p->above, lacking - more, "the pool");
+}
+
+/* mkfs.btrfs leaves one chunk of 8 MiB for metadata, and the kernel adds another only when that is full. Large extents
+ * fit badly into the chunks of a small pool, so by then data can have taken every chunk, and writes fail in a
+ * half-empty pool. A balance replaces the chunk by one of full size. If it fails, the next reservation tries again. */
+static void enlarge_metadata(struct pool *p)
+{
+    struct btrfs_ioctl_balance_args args = {.flags = BTRFS_BALANCE_METADATA};
+    struct pool_space space;
+
+    if (!pool_layout_measure(p->root, &space) || !space.metadata ||
+        space.metadata > MKFS_METADATA_BYTES || space.unallocated < BALANCE_BYTES)
+        return;
+    int root = open(p->root, DIRECTORY);
+
+    if (root >= 0) {
+        (void)ioctl(root, BTRFS_IOC_BALANCE_V2, &args);
+        close(root);
+    }
+}
+
+static bool reserve_in_image(struct pool *p, uint64_t bytes)
+{
+    struct pool_space space;
+    struct stat image;
+
+    if (stat(p->image, &image) != 0 || !pool_layout_measure(p->root, &space))
+        return fail(p, "measure", p->image);
+    /* fstrim punches holes into the image, whatever the mount options are. */
+    if ((uint64_t)image.st_blocks * 512 < (uint64_t)image.st_size &&
+        !allocate(p, p->image, (uint64_t)image.st_size))
+        return false;
+    /* A crash may have come between the growth of the image and that of the file system. */
+    if (space.size + STEP_BYTES <= (uint64_t)image.st_size &&
+        !(resize(p) && pool_layout_measure(p->root, &space)))
+        return false;
+    uint64_t wanted = bytes + space.headroom;
+
+    return space.left >= wanted || grow(p, &image, wanted - space.left, space.headroom);
+}
+
+bool pool_reserve(struct pool *p, uint64_t bytes, const char **ret_warning)
+{
+    struct pool_space space;
+
+    if (!p->image)
+        return !bytes || backup_job_has_room(p->job, p->root, bytes, "the pool");
+    int lock = lock_image(p);
+    bool ok = lock >= 0 && reserve_in_image(p, bytes);
+
+    if (lock >= 0) {
+        enlarge_metadata(p);
+        close(lock);
+    }
+    if (ok || !pool_layout_measure(p->root, &space) || space.left < bytes)
+        return ok;
+    *ret_warning =
+        arena_printf(&p->job->mem, "the pool has %" PRIu64 " MiB free and cannot grow: %s",
+                     space.left >> 20, buf_cstr(&p->job->why));
+    return true;
+}
+
+/* ---- subvolumes ---- */
+
+/* Opens the directory above a path, and copies its last component. -1 with errno. */
+static int split(struct pool *p, const char *path, char *name, size_t size)
+{
+    const char *slash = strrchr(path, '/');
+
+    snprintf(name, size, "%s", slash + 1);
+    return open(arena_str(&p->job->mem, bytes_of(path, (size_t)(slash - path))), DIRECTORY);
+}
+
+/* Closes the descriptor. */
+static bool call(struct pool *p, int fd, unsigned long request, void *args, const char *verb,
+                 const char *path)
+{
+    bool ok = (fd >= 0 && ioctl(fd, request, args) == 0) || fail(p, verb, path);
+
+    if (fd >= 0)
+        close(fd);
+    return ok;
+}
+
+bool pool_subvolume_create(struct pool *p, const char *path)
+{
+    struct btrfs_ioctl_vol_args args = {0};
+
+    if (p->fallback)
+        return mkdir(path, 0755) == 0 || fail(p, "create", path);
+    return call(p, split(p, path, args.name, sizeof(args.name)), BTRFS_IOC_SUBVOL_CREATE, &args,
+                "create", path);
+}
+
+bool pool_subvolume_snapshot(struct pool *p, const char *from, const char *path, bool read_only)
+{
+    if (p->fallback)
+        return pool_plain_snapshot(p, from, path, read_only);
+    int source = open(from, DIRECTORY);
+    struct btrfs_ioctl_vol_args_v2 args = {.fd = source,
+                                           .flags = read_only ? BTRFS_SUBVOL_RDONLY : 0};
+
+    if (source < 0)
+        return fail(p, "open", from);
+    bool ok = call(p, split(p, path, args.name, sizeof(args.name)), BTRFS_IOC_SNAP_CREATE_V2, &args,
+                   "take a snapshot of", from);
+
+    close(source);
+    return ok;
+}
+
+bool pool_subvolume_seal(struct pool *p, const char *path)
+{
+    uint64_t flags = BTRFS_SUBVOL_RDONLY;
+
+    return p->fallback ||
+           call(p, open(path, DIRECTORY), BTRFS_IOC_SUBVOL_SETFLAGS, &flags, "protect", path);
+}
+
+bool pool_subvolume_delete(struct pool *p, const char *path)
+{
+    struct btrfs_ioctl_vol_args args = {0};
+
+    if (access(path, F_OK) != 0)
+        return true;
+    int lock = open(path, DIRECTORY);
+    bool ok = lock < 0 || flock(lock, LOCK_EX | LOCK_NB) == 0 ||
+              backup_job_fail(p->job, "cannot delete %s: it is being read", path);
+
+    ok = ok && (p->fallback ? pool_plain_delete(p, path)
+                            : call(p, split(p, path, args.name, sizeof(args.name)),
+                                   BTRFS_IOC_SNAP_DESTROY, &args, "delete", path));
+    if (lock >= 0)
+        close(lock);
+    return ok;
+}
+
+/* `btrfs send -p` also offers the parent as a source of clones, and that corrupts copies. A direct write into
+ * preallocated space, as InnoDB makes them, can land in place while the parent is taken. Both snapshots then refer to
+ * that extent, which reads as zeros in the parent, and the kernel has the receiver clone it from there. */
+bool pool_subvolume_send(struct pool *p, const char *path, const char *parent, int out)
+{
+    struct btrfs_ioctl_get_subvol_info_args info = {0};
+
+    if (parent && !pool_subvolume_info(parent, &info))
+        return backup_job_fail(p->job, "%s is not a snapshot", parent);
+    struct btrfs_ioctl_send_args args = {.send_fd = out, .parent_root = info.treeid};
+
+    return call(p, open(path, DIRECTORY), BTRFS_IOC_SEND, &args, "send", path);
+}
+
+bool pool_subvolume_hold(const char *path)
+{
+    int lock = open(path, DIRECTORY);
+
+    return lock >= 0 && flock(lock, LOCK_SH) == 0 && access(path, F_OK) == 0;
+}
+
+bool pool_subvolume_info(const char *path, struct btrfs_ioctl_get_subvol_info_args *ret)
+{
+    enum { ROOT_INODE = 256 }; /* BTRFS_FIRST_FREE_OBJECTID */
+    int fd = open(path, DIRECTORY | O_NOFOLLOW);
+    struct stat st;
+    /* Linux 6.1 returns 1 for success. */
+    bool ok = fd >= 0 && fstat(fd, &st) == 0 && st.st_ino == ROOT_INODE &&
+              ioctl(fd, BTRFS_IOC_GET_SUBVOL_INFO, ret) >= 0;
+
+    if (fd >= 0)
+        close(fd);
+    return ok;
+}

@@ -1,0 +1,50 @@
+#ifndef KITH_BACKUP_POOL_H
+#define KITH_BACKUP_POOL_H
+/*
+ * The host's pool (workload/runtime/storage_layout.h): its creation, mount, growth and removal, and its subvolumes.
+ *
+ * The image is preallocated, because a full disk below a sparse one makes the whole pool read-only. An image that
+ * exists is never formatted again. The pool stays mounted when kithd exits, since services go on using it.
+ *
+ * A host that cannot use btrfs gets a plain pool (pool_plain.h), whose subvolumes are directories. That is decided when
+ * the pool is created, and never where an image or its mount point exists.
+ *
+ * A function that returns false has set the job's reason.
+ */
+#include "workload/storage/backup_job.h"
+
+#include <linux/btrfs.h>
+
+struct pool {
+    struct backup_job *job;
+    const char *above; /* DATA/data */
+    const char *root;
+    const char *image;    /* NULL: the pool is a directory of the host's own file system */
+    const char *fallback; /* why it is a plain pool; NULL: it is btrfs */
+    int users;            /* a shared lock, which keeps the pool from being removed */
+    /* For read-only snapshots in a plain pool (pool_mirror.h): */
+    bool writers_stopped; /* set by the caller */
+    bool needs_pause;     /* the snapshot was not taken */
+};
+
+bool pool_exists(struct backup_job *job);
+/* Mounts it if need be. It is held until the process ends. */
+bool pool_open(struct pool *p, struct backup_job *job, bool create);
+/* Enlarges it so that this much fits beside its headroom. If only the headroom is short, that is a warning. */
+bool pool_reserve(struct pool *p, uint64_t bytes, const char **ret_warning);
+/* Does nothing while it has contents. Fails if it is empty and another task has it open. */
+bool pool_remove_if_empty(struct pool *p);
+
+/* These take absolute paths. Each is atomic. Snapshots and deletions need the lock of the set. */
+bool pool_subvolume_create(struct pool *p, const char *path);
+bool pool_subvolume_snapshot(struct pool *p, const char *from, const char *path, bool read_only);
+bool pool_subvolume_seal(struct pool *p, const char *path);   /* makes it a read-only snapshot */
+bool pool_subvolume_delete(struct pool *p, const char *path); /* if it exists */
+/* Writes the stream that `btrfs receive` reads to `out`. `parent` NULL: all of the snapshot, not only its changes. */
+bool pool_subvolume_send(struct pool *p, const char *path, const char *parent, int out);
+/* It cannot be deleted until this process ends. False without a reason: it does not exist. */
+bool pool_subvolume_hold(const char *path);
+/* False without a reason: it is no subvolume. */
+bool pool_subvolume_info(const char *path, struct btrfs_ioctl_get_subvol_info_args *ret);
+
+#endif

@@ -1,0 +1,16 @@
+#ifndef KITH_BACKUP_POOL_MIRROR_H
+#define KITH_BACKUP_POOL_MIRROR_H
+/*
+ * The crash-consistent copy of a generation from which a plain pool (pool_plain.h) makes its snapshots.
+ *
+ * It is updated while the services run (local_copy.h). If they have written nothing meanwhile, that is all. Otherwise
+ * kithd has to repeat the order with the instances to pause (core/control/storage/copy_pause.h), for one more pass.
+ *
+ * A file that has changed is replaced and never overwritten, so snapshots can have hard links to the mirror's files.
+ */
+#include "workload/storage/pool.h"
+
+/* Makes `directory`/d equal to `live` at one instant. False with the pool's `needs_pause` is no failure. */
+bool pool_mirror_update(struct pool *p, const char *live, const char *directory);
+
+#endif

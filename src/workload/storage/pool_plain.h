@@ -1,0 +1,30 @@
+#ifndef KITH_BACKUP_POOL_PLAIN_H
+#define KITH_BACKUP_POOL_PLAIN_H
+/*
+ * The pool of a host that cannot use btrfs: the same layout (workload/runtime/storage_layout.h) in plain directories.
+ * Only pool.c decides whether it is used.
+ *
+ * Read-only snapshots share unchanged files by hard links. A writable one is a full copy. A tree gets and loses its
+ * name by a rename from or to SET/draft/d, so the caller holds the lock of the set.
+ */
+#include "workload/storage/pool.h"
+
+#define POOL_PLAIN_MARKER ".plain" /* a file in the pool, with the reason */
+#define POOL_PLAIN_MIRROR "mirror" /* in a set: pool_mirror.h */
+#define POOL_PLAIN_DRAFT  "draft"
+
+/* Why this host cannot have a btrfs pool, if the cause is a lasting one. Otherwise NULL. */
+const char *pool_plain_reason(struct pool *p, bool is_on_btrfs);
+/* These two are atomic. */
+bool pool_plain_create(struct pool *p, const char *reason);
+void pool_plain_remove(struct pool *p);
+/* The reason that it was created with. NULL: there is no plain pool. */
+const char *pool_plain_read(struct pool *p);
+
+/* As pool_subvolume_snapshot(). A read-only one is of a generation, and a writable one is of a snapshot. */
+bool pool_plain_snapshot(struct pool *p, const char *from, const char *path, bool read_only);
+/* A second read-only snapshot with the contents of `from`. */
+bool pool_plain_link(struct pool *p, const char *from, const char *path);
+bool pool_plain_delete(struct pool *p, const char *path);
+
+#endif

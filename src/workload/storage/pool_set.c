@@ -1,0 +1,236 @@
+#include "workload/storage/pool_set.h"
+
+#include "core/wire/text.h"
+#include "daemon/lineage.h"
+#include "lib/base/volume_names.h"
+#include "workload/runtime/storage_layout.h"
+#include "workload/storage/pool_plain.h"
+#include "workload/storage/tree_scan.h"
+
+#include <errno.h>
+#include <stdarg.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define STUCK_MAX 4 /* a snapshot cannot be deleted while it is being sent */
+
+char *pool_set_path(struct pool_set *s, const char *format, ...)
+{
+    struct buf path = {0};
+    va_list args;
+
+    buf_printf(&path, "%s/", s->directory);
+    va_start(args, format);
+    buf_vprintf(&path, format, args);
+    va_end(args);
+    char *text = arena_str(&s->job->mem, buf_bytes(&path));
+
+    buf_deinit(&path);
+    return text;
+}
+
+char *pool_set_live(struct pool_set *s, const struct ulid *generation)
+{
+    return pool_set_path(s, POOL_LIVE "%s", ulid_text(generation).s);
+}
+
+char *pool_set_snapshot(struct pool_set *s, const struct ulid *id)
+{
+    return pool_set_path(s, "snap/%s/d", ulid_text(id).s);
+}
+
+static void warn(struct pool_set *s, const char *text)
+{
+    s->result.warning = wire_text_make(&s->job->mem, bytes_str(text), POOL_RESULT_WARNING_MAX);
+}
+
+bool pool_set_reserve(struct pool_set *s, uint64_t bytes)
+{
+    const char *warning = NULL;
+    bool ok = pool_reserve(&s->pool, bytes, &warning);
+
+    if (warning)
+        warn(s, warning);
+    return ok;
+}
+
+bool pool_set_lock(struct pool_set *s, bool create)
+{
+    if (!create && access(s->directory, F_OK) != 0)
+        return backup_job_fail(s->job, "%s is missing", s->directory);
+    return backup_job_mkdir(s->job, s->directory) && backup_job_lock(s->job, s->directory);
+}
+
+char *pool_set_place(struct pool_set *s, const struct ulid *volume, const char *suffix)
+{
+    struct bytes directory = {0};
+
+    for (uint32_t k = 0; k < s->order->directories_n; k++) {
+        if (ulid_equal(&s->order->directories[k].volume, volume))
+            directory = s->order->directories[k].name;
+    }
+    char *place = storage_volume_path(&s->job->mem, s->job->data, volume, directory);
+
+    if (!suffix)
+        return place;
+    return arena_printf(&s->job->mem, "%.*s/.%s%s", (int)(strrchr(place, '/') - place), place,
+                        ulid_text(volume).s, suffix);
+}
+
+char *pool_set_target(struct pool_set *s, const struct ulid *volume)
+{
+    return arena_printf(&s->job->mem, "%s/" POOL_LIVE "%s/%s", ulid_text(&s->order->set).s,
+                        ulid_text(&s->order->generation).s, ulid_text(volume).s);
+}
+
+static bool leads_here(struct pool_set *s, const char *link)
+{
+    const char *target = pool_layout_target(link, &s->job->mem);
+
+    return target && strncmp(target, ulid_text(&s->order->set).s, ULID_TEXT_LEN) == 0;
+}
+
+void pool_set_vacate(struct pool_set *s, const char *directory)
+{
+    if (!leads_here(s, directory))
+        return;
+    lineage_forget(directory);
+    (void)unlink(directory);
+}
+
+void pool_set_unlink(struct pool_set *s)
+{
+    struct backup_entries links =
+        backup_job_list(s->job, arena_printf(&s->job->mem, "%s/" VOLUMES_SERVICE, s->pool.above));
+
+    for (size_t i = 0; i < links.count; i++) {
+        if (leads_here(s, links.items[i].path) && access(links.items[i].path, F_OK) != 0)
+            (void)unlink(links.items[i].path);
+    }
+    for (uint32_t k = 0; k < s->order->directories_n; k++)
+        pool_set_vacate(s, pool_set_place(s, &s->order->directories[k].volume, /* suffix= */ NULL));
+}
+
+bool pool_set_open_passage(struct pool_set *s)
+{
+    const char *paths[] = {s->pool.root, s->directory, pool_set_live(s, &s->order->generation)};
+
+    for (size_t i = 0; i < sizeof(paths) / sizeof(*paths); i++) {
+        struct stat st;
+        /* On btrfs even the same mode is a change, after which a former home would keep its data aside. */
+        bool is_set = stat(paths[i], &st) == 0 && (st.st_mode & 07777) == POOL_PASSAGE;
+
+        if (!is_set && chmod(paths[i], POOL_PASSAGE) != 0)
+            return backup_job_fail(s->job, "cannot set the mode of %s: %s", paths[i],
+                                   strerror(errno));
+    }
+    return true;
+}
+
+/* ---- snapshots ---- */
+
+static bool is_kept(const struct pool_order *order, const char *name)
+{
+    bool kept = strcmp(name, ulid_text(&order->snapshot.id).s) == 0;
+
+    for (uint32_t k = 0; k < order->keep_n; k++)
+        kept |= strcmp(name, ulid_text(&order->keep[k]).s) == 0;
+    return kept;
+}
+
+void pool_set_prune(struct pool_set *s)
+{
+    struct backup_entries all = backup_job_list(s->job, pool_set_path(s, "snap"));
+    unsigned stuck = 0;
+
+    for (size_t i = 0; i < all.count; i++) {
+        if (is_kept(s->order, all.items[i].name))
+            continue;
+        if (pool_subvolume_delete(&s->pool, pool_set_path(s, "snap/%s/d", all.items[i].name)))
+            (void)rmdir(all.items[i].path);
+        else
+            stuck++;
+    }
+    if (stuck > STUCK_MAX)
+        warn(s, buf_cstr(&s->job->why));
+}
+
+bool pool_set_drop_mirror(struct pool_set *s)
+{
+    return pool_subvolume_delete(&s->pool, pool_set_path(s, POOL_PLAIN_MIRROR)) &&
+           backup_job_remove(s->job, pool_set_path(s, POOL_PLAIN_DRAFT));
+}
+
+/* ---- generations ---- */
+
+static bool has_data(struct pool_set *s, const char *live)
+{
+    static const char *const working[] = {POOL_INCOMING, POOL_FORMER};
+    struct backup_entries all = backup_job_list(s->job, live);
+    size_t disposable = 0;
+
+    for (size_t i = 0; i < all.count; i++) {
+        const char *name = all.items[i].name;
+
+        disposable += bytes_starts(bytes_str(name), bytes_str(POOL_LABEL));
+        for (size_t k = 0; name[0] == '.' && k < sizeof(working) / sizeof(*working); k++)
+            disposable += strcmp(strrchr(name, '.'), working[k]) == 0;
+    }
+    return all.failed || disposable < all.count;
+}
+
+/* On btrfs, any change raises a subvolume's generation above the transaction that took the snapshot. */
+static bool is_unchanged(struct pool_set *s, const char *live)
+{
+    const char *base = pool_set_snapshot(s, &s->order->base);
+    struct btrfs_ioctl_get_subvol_info_args now, then;
+
+    if (ulid_is_zero(&s->order->base) || access(base, F_OK) != 0)
+        return false;
+    if (s->pool.fallback)
+        return tree_scan_compare(s->job, live, base, /* settled_s= */ 0).same;
+    return backup_job_sync(s->job, live) && pool_subvolume_info(live, &now) &&
+           pool_subvolume_info(base, &then) &&
+           memcmp(then.parent_uuid, now.uuid, sizeof(now.uuid)) == 0 &&
+           now.generation <= then.otransid;
+}
+
+static void report_aside(struct pool_set *s, const char *live)
+{
+    struct backup_entries all = backup_job_list(s->job, live);
+    struct ulid *ids = arena_array(&s->job->mem, POOL_RESULT_ASIDE_VOLUMES_MAX_ITEMS, sizeof(*ids));
+    uint32_t n = 0;
+
+    for (; n < s->result.aside_volumes_n; n++)
+        ids[n] = s->result.aside_volumes[n];
+    for (size_t i = 0; i < all.count && n < POOL_RESULT_ASIDE_VOLUMES_MAX_ITEMS; i++) {
+        bool is_new = ulid_parse(&ids[n], bytes_str(all.items[i].name)) == 0;
+
+        for (uint32_t k = 0; is_new && k < n; k++)
+            is_new = !ulid_equal(&ids[k], &ids[n]);
+        n += is_new;
+    }
+    s->result.aside++;
+    s->result.aside_volumes = ids;
+    s->result.aside_volumes_n = n;
+}
+
+bool pool_set_tidy(struct pool_set *s)
+{
+    struct backup_entries all = backup_job_list(s->job, s->directory);
+
+    for (size_t i = 0; i < all.count; i++) {
+        const char *live = all.items[i].path;
+
+        if (!bytes_starts(bytes_str(all.items[i].name), bytes_str(POOL_LIVE)) ||
+            strcmp(live, pool_set_live(s, &s->order->generation)) == 0)
+            continue;
+        if (strcmp(live, pool_set_live(s, &s->order->superseded)) != 0 && has_data(s, live) &&
+            !is_unchanged(s, live))
+            report_aside(s, live);
+        else if (!pool_subvolume_delete(&s->pool, live))
+            return false;
+    }
+    return true;
+}

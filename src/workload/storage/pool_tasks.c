@@ -1,0 +1,251 @@
+#include "workload/storage/pool_tasks.h"
+
+#include "daemon/lineage.h"
+#include "lib/base/volume_names.h"
+#include "lib/os/file.h"
+#include "workload/runtime/storage_layout.h"
+#include "workload/storage/pool_convert.h"
+#include "workload/storage/pool_set.h"
+#include "workload/storage/pool_transfer.h"
+
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+/* ---- claims ---- */
+
+/* Gives a data directory the lineage that it has as a volume (core/control/storage/directory_volumes.h). */
+
+/* Creates the directory if it is missing. What is there is adopted, or kept aside if the order says `empty`. */
+static bool pool_claim_directory(struct pool_set *s)
+{
+    struct backup_job *job = s->job;
+    const struct ulid *id = &s->order->volume;
+    const char *place = pool_set_place(s, id, /* suffix= */ NULL);
+    struct lineage_found found;
+
+    pool_layout_unlink(place); /* it leads to a former volume, whose data stay in the pool */
+    buf_reset(&job->why);
+    if (s->order->empty ? lineage_begin(place, &(struct lineage_want){.instance = *id, .data = *id},
+                                        &found, &job->why) != 0
+                        : lineage_adopt(place, id, &job->why) != 0)
+        return false;
+    return backup_job_mkdir(job, place) &&
+           (file_sync_directory_of(place) == 0 || backup_job_fail(job, "cannot sync %s", place));
+}
+
+/* ---- tasks ---- */
+
+static bool grow(struct pool_set *s)
+{
+    return pool_set_reserve(s, 0);
+}
+
+/* ---- on the home ---- */
+
+/* A directory in the link's place is an older copy from before the volume was in the pool. It is kept aside. */
+static bool link_volume(struct pool_set *s, const struct ulid *volume)
+{
+    struct backup_job *job = s->job;
+    const char *place = pool_set_place(s, volume, /* suffix= */ NULL);
+    const char *draft = pool_set_place(s, volume, ".link");
+    const char *target = pool_set_target(s, volume);
+    const char *current = pool_layout_target(place, &job->mem);
+    struct lineage_found found;
+
+    if (access(arena_printf(&job->mem, "%s/%s", s->pool.root, target), F_OK) != 0)
+        return backup_job_fail(job, "%s/%s is missing", s->pool.root, target);
+    if (current && strcmp(current, target) == 0)
+        return true;
+    pool_layout_unlink(place);
+    pool_layout_unlink(draft);
+    lineage_make_above(place);
+    if (symlink(arena_printf(&job->mem, POOL_LINK_PREFIX "%s", target), draft) != 0)
+        return backup_job_fail(job, "cannot create %s: %s", draft, strerror(errno));
+    buf_reset(&job->why);
+    return lineage_settle(draft, place, volume, &found, &job->why) == 0;
+}
+
+static bool open_set(struct pool_set *s)
+{
+    const struct pool_order *order = s->order;
+    const char *live = pool_set_live(s, &order->generation);
+
+    if (!pool_set_lock(s, /* create= */ false) || !pool_transfer_discard(s))
+        return false;
+    if (access(live, F_OK) != 0 && ulid_is_zero(&order->snapshot.id))
+        return backup_job_fail(s->job, "%s is missing", live);
+    if (access(live, F_OK) != 0 &&
+        !(pool_set_reserve(s, 0) &&
+          pool_subvolume_snapshot(&s->pool, pool_set_snapshot(s, &order->snapshot.id), live,
+                                  /* read_only= */ false)))
+        return false;
+    if (!pool_set_open_passage(s))
+        return false;
+    for (uint32_t k = 0; k < order->directories_n; k++) {
+        struct bytes name = order->directories[k].name;
+
+        if (!volume_directory_is_current(name)) /* an empty one has replaced it */
+            pool_set_vacate(s,
+                            arena_printf(&s->job->mem, "%s/" BYTES_FMT "/" VOLUME_DIRECTORY_SLOT,
+                                         s->pool.above, BYTES_ARG(volume_directory_service(name))));
+    }
+    for (uint32_t k = 0; k < order->volumes_n; k++) {
+        if (!link_volume(s, &order->volumes[k]))
+            return false;
+    }
+    return pool_set_tidy(s);
+}
+
+static void delete_former(struct pool_set *s, const char *directory)
+{
+    struct backup_entries all = backup_job_list(s->job, directory);
+
+    for (size_t i = 0; i < all.count; i++) {
+        const char *name = all.items[i].name;
+
+        if (name[0] == '.' && strcmp(strrchr(name, '.'), POOL_FORMER) == 0)
+            (void)backup_job_remove(s->job, all.items[i].path);
+    }
+}
+
+/* Pruning comes first, since a full pool takes no snapshot. */
+static bool take_snapshot(struct pool_set *s)
+{
+    const struct pool_order *order = s->order;
+    const char *live = pool_set_live(s, &order->generation);
+    const char *snapshot = pool_set_snapshot(s, &order->snapshot.id);
+
+    if (!pool_set_lock(s, /* create= */ false))
+        return false;
+    delete_former(s, live);
+    delete_former(s, arena_printf(&s->job->mem, "%s/" VOLUMES_SERVICE, s->pool.above));
+    for (uint32_t k = 0; k < order->directories_n; k++)
+        (void)backup_job_remove(s->job,
+                                pool_set_place(s, &order->directories[k].volume, POOL_FORMER));
+    pool_set_prune(s);
+    s->pool.writers_stopped = order->snapshot.final || !ulid_is_zero(&order->snapshot.move);
+    s->result.snapshot = order->snapshot;
+    return pool_set_tidy(s) && pool_set_reserve(s, 0) &&
+           backup_job_mkdir(s->job, pool_set_path(s, "snap")) &&
+           backup_job_mkdir(s->job,
+                            pool_set_path(s, "snap/%s", ulid_text(&order->snapshot.id).s)) &&
+           (access(snapshot, F_OK) == 0 ||
+            pool_subvolume_snapshot(&s->pool, live, snapshot, /* read_only= */ true));
+}
+
+/* ---- deleting ---- */
+
+static bool drop_set(struct pool_set *s)
+{
+    if (access(s->directory, F_OK) == 0) {
+        if (!pool_set_lock(s, /* create= */ false) || !pool_transfer_discard(s) ||
+            !pool_set_tidy(s))
+            return false;
+        pool_set_unlink(s);
+        pool_set_prune(s);
+        if (!pool_set_drop_mirror(s))
+            return false;
+        if (rmdir(pool_set_path(s, "snap")) != 0 && errno != ENOENT)
+            return backup_job_fail(s->job, "cannot delete the snapshots in %s: %s", s->directory,
+                                   strerror(errno));
+        (void)unlink(pool_set_path(s, POOL_NO_PARENT));
+        (void)rmdir(s->directory);
+    }
+    (void)rmdir(arena_printf(&s->job->mem, "%s/" BACKUP_REPLACED, s->pool.root));
+    return pool_remove_if_empty(&s->pool);
+}
+
+static bool remove_from(struct pool_set *s, const char *live)
+{
+    struct backup_entries all = backup_job_list(s->job, live);
+    bool ok = true;
+
+    for (size_t i = 0; ok && i < all.count; i++) {
+        if (strstr(all.items[i].name, ulid_text(&s->order->volume).s))
+            ok = backup_job_remove(s->job, all.items[i].path);
+    }
+    return ok;
+}
+
+static bool remove_volume(struct pool_set *s)
+{
+    struct backup_entries sets = backup_job_list(s->job, s->pool.root);
+    const char *place = pool_set_place(s, &s->order->volume, /* suffix= */ NULL);
+    const char *target = pool_layout_target(place, &s->job->mem);
+    bool ok = backup_job_remove(s->job, pool_set_place(s, &s->order->volume, POOL_FORMER));
+
+    /* The place of a data directory may be that of a successor by now. */
+    if (target && strcmp(basename(target), ulid_text(&s->order->volume).s) == 0)
+        pool_layout_unlink(place);
+    for (size_t i = 0; i < sets.count; i++) {
+        struct backup_entries all = backup_job_list(s->job, sets.items[i].path);
+
+        for (size_t k = 0; ok && k < all.count; k++) {
+            if (bytes_starts(bytes_str(all.items[k].name), bytes_str(POOL_LIVE)))
+                ok = remove_from(s, all.items[k].path);
+        }
+    }
+    return ok;
+}
+
+/* ---- all tasks ---- */
+
+enum without_pool { FAILS, CREATES, SUCCEEDS, RUNS };
+
+static const struct {
+    bool (*run)(struct pool_set *s);
+    enum without_pool without_pool;
+} tasks[] = {
+    [POOL_TASK_GROW] = {grow, SUCCEEDS},
+    [POOL_TASK_OPEN] = {open_set, FAILS},
+    [POOL_TASK_SNAPSHOT] = {take_snapshot, FAILS},
+    [POOL_TASK_SEND] = {pool_transfer_send, FAILS},
+    [POOL_TASK_RECEIVE] = {pool_transfer_receive, CREATES},
+    [POOL_TASK_DROP] = {drop_set, SUCCEEDS},
+    [POOL_TASK_PREPARE] = {pool_convert_prepare, CREATES},
+    [POOL_TASK_SWITCH] = {pool_convert_switch, FAILS},
+    [POOL_TASK_REMOVE] = {remove_volume, SUCCEEDS},
+    [POOL_TASK_CLAIM] = {pool_claim_directory, RUNS},
+};
+
+static bool run(struct pool_set *s)
+{
+    const struct pool_order *order = s->order;
+    enum without_pool without_pool = tasks[order->task].without_pool;
+
+    /* Only the first generation of a set begins without data. */
+    if (order->task == POOL_TASK_PREPARE &&
+        (ulid_is_zero(&order->set) || !ulid_equal(&order->set, &order->generation)))
+        without_pool = FAILS;
+    for (uint32_t k = 0; k < order->directories_n; k++) {
+        if (!storage_volume_path(&s->job->mem, s->job->data, &order->volume,
+                                 order->directories[k].name))
+            return backup_job_fail(s->job, "invalid name " BYTES_FMT,
+                                   BYTES_ARG(order->directories[k].name));
+    }
+    if (without_pool == RUNS)
+        return tasks[order->task].run(s);
+    if (without_pool == SUCCEEDS && !pool_exists(s->job))
+        return true;
+    if (!pool_open(&s->pool, s->job, without_pool == CREATES))
+        return false;
+    s->directory = arena_printf(&s->job->mem, "%s/%s", s->pool.root, ulid_text(&order->set).s);
+    return tasks[order->task].run(s);
+}
+
+bool pool_tasks_run(struct backup_job *job, struct buf *out)
+{
+    struct pool_set s = {.job = job, .order = &job->order.pool};
+    bool ok = run(&s) || s.pool.needs_pause;
+
+    if (s.pool.needs_pause)
+        s.result = (struct pool_result){.needs_pause = true};
+    s.result.fallback = bytes_str(s.pool.fallback ? s.pool.fallback : "");
+    s.result.paused_ms = job->result.paused_ms;
+    if (ok)
+        pool_result_encode(out, &s.result);
+    else if (s.order->task == POOL_TASK_SEND)
+        pool_transfer_refuse(job);
+    return ok;
+}

@@ -1,0 +1,166 @@
+#include "workload/storage/pool_transfer.h"
+
+#include "lib/os/file.h"
+#include "workload/storage/pool_rsync.h"
+#include "workload/storage/subprocess.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#define OFFERS_MAX 256
+#define LINE_BYTES 256
+#define REFUSAL    '!'
+#define KIND_BTRFS "btrfs"
+#define KIND_PLAIN "plain"
+
+/* Byte by byte, because another program reads what follows. A longer line is cut. Empty at the end of the input. */
+static void read_line(char line[LINE_BYTES])
+{
+    size_t len = 0;
+
+    while (len < LINE_BYTES - 1 && read(STDIN_FILENO, &line[len], 1) == 1 && line[len] != '\n')
+        len++;
+    line[len] = '\0';
+}
+
+/* ---- the sender ---- */
+
+/* Zero: there is none. `line` gets what follows the list. */
+static struct ulid read_parent(struct pool_set *s, char line[LINE_BYTES])
+{
+    struct ulid best = {0}, id;
+
+    read_line(line);
+    for (int n = 0; n < OFFERS_MAX && ulid_parse(&id, bytes_str(line)) == 0; n++) {
+        if (ulid_compare(&id, &best) > 0 && !ulid_equal(&id, &s->order->snapshot.id) &&
+            access(pool_set_snapshot(s, &id), F_OK) == 0)
+            best = id;
+        read_line(line);
+    }
+    return pool_subvolume_hold(pool_set_snapshot(s, &best)) ? best : (struct ulid){0};
+}
+
+bool pool_transfer_send(struct pool_set *s)
+{
+    char kind[LINE_BYTES];
+    struct ulid parent = read_parent(s, kind);
+    const char *snapshot = pool_set_snapshot(s, &s->order->snapshot.id);
+
+    if (!pool_subvolume_hold(snapshot))
+        return backup_job_fail(s->job, "the snapshot has been replaced by a newer one");
+    if (s->pool.fallback || strcmp(kind, KIND_BTRFS) != 0)
+        return pool_rsync_send(s, &parent);
+    puts(KIND_BTRFS);
+    fflush(stdout);
+    return pool_subvolume_send(&s->pool, snapshot,
+                               ulid_is_zero(&parent) ? NULL : pool_set_snapshot(s, &parent),
+                               STDOUT_FILENO);
+}
+
+void pool_transfer_refuse(struct backup_job *job)
+{
+    printf("%c%s\n", REFUSAL, buf_cstr(&job->why));
+}
+
+/* ---- the receiver ---- */
+
+static void offer_parents(struct pool_set *s)
+{
+    struct backup_entries all = backup_job_list(s->job, pool_set_path(s, "snap"));
+    size_t count = access(pool_set_path(s, POOL_NO_PARENT), F_OK) == 0 ? 0 : all.count;
+
+    for (size_t i = 0; i < count && i < OFFERS_MAX; i++) {
+        if (strlen(all.items[i].name) == ULID_TEXT_LEN &&
+            access(pool_set_path(s, "snap/%s/d", all.items[i].name), F_OK) == 0)
+            puts(all.items[i].name);
+    }
+    puts(s->pool.fallback ? KIND_PLAIN : KIND_BTRFS);
+    fflush(stdout);
+}
+
+bool pool_transfer_discard(struct pool_set *s)
+{
+    const char *incoming = pool_set_path(s, "incoming");
+    struct backup_entries all = backup_job_list(s->job, incoming);
+
+    for (size_t i = 0; i < all.count; i++)
+        (void)pool_subvolume_delete(&s->pool, all.items[i].path);
+    return backup_job_remove(s->job, incoming);
+}
+
+/* `btrfs receive` makes a subvolume read-only, and sets this id, after the end mark of its stream. */
+static bool is_complete(const char *path)
+{
+    static const uint8_t none[BTRFS_UUID_SIZE];
+    struct btrfs_ioctl_get_subvol_info_args info;
+
+    return pool_subvolume_info(path, &info) && memcmp(info.received_uuid, none, sizeof(none)) != 0;
+}
+
+/* A stream does not announce its size, so the pool grows as it arrives. If it cannot, the rest may still fit. */
+static void keep_headroom(void *arg)
+{
+    (void)pool_set_reserve(arg, 0);
+}
+
+/* Without --chroot, paths in the stream could leave the directory. */
+static bool download(struct pool_set *s, const char *incoming)
+{
+    struct backup_job *job = s->job;
+    struct subprocess receive = {
+        .argv = (const char *[]){"btrfs", "--quiet", "receive", "-e", "--chroot", incoming, NULL},
+        .pace = keep_headroom,
+        .arg = s};
+    char line[LINE_BYTES];
+
+    offer_parents(s);
+    read_line(line);
+    if (line[0] == REFUSAL)
+        return backup_job_fail(job, "the volume's host: %s", line + 1);
+    if (s->pool.fallback || strcmp(line, KIND_BTRFS) != 0)
+        return pool_rsync_receive(s, line);
+    if (subprocess_run(&receive, &job->mem) == 0)
+        return is_complete(pool_set_path(s, "incoming/d")) ||
+               backup_job_fail(job, "the snapshot has arrived incomplete");
+    if (strstr(receive.errors, "parent subvol") || strstr(receive.errors, "clone"))
+        (void)file_write(pool_set_path(s, POOL_NO_PARENT), bytes_str(""), 0600);
+    return backup_job_fail(job, "%s", subprocess_reason(&receive, &job->mem));
+}
+
+static bool fetch(struct pool_set *s)
+{
+    struct backup_job *job = s->job;
+    const char *incoming = pool_set_path(s, "incoming");
+    const char *place = pool_set_path(s, "snap/%s", ulid_text(&s->order->snapshot.id).s);
+
+    if (!pool_transfer_discard(s) || !pool_set_reserve(s, 0) ||
+        !backup_job_mkdir(job, pool_set_path(s, "snap")) || !backup_job_mkdir(job, incoming))
+        return false;
+    if (download(s, incoming) && backup_job_sync(job, incoming) &&
+        backup_job_rename(job, incoming, place)) {
+        (void)unlink(pool_set_path(s, POOL_NO_PARENT));
+        return true;
+    }
+    const char *why = arena_str(&job->mem, buf_bytes(&job->why));
+
+    (void)pool_transfer_discard(s);
+    if (s->result.warning.len) /* it explains a lack of space */
+        return backup_job_fail(job, BYTES_FMT "; %s", BYTES_ARG(s->result.warning), why);
+    return backup_job_fail(job, "%s", why);
+}
+
+bool pool_transfer_receive(struct pool_set *s)
+{
+    if (!pool_set_lock(s, /* create= */ true) || !pool_set_drop_mirror(s))
+        return false;
+    if (access(pool_set_snapshot(s, &s->order->snapshot.id), F_OK) != 0 && !fetch(s))
+        return false;
+    if (!backup_job_sync(s->job, s->directory) || !pool_set_tidy(s))
+        return false;
+    pool_set_unlink(s);
+    pool_set_prune(s);
+    s->result.snapshot = s->order->snapshot;
+    return true;
+}

@@ -1,0 +1,273 @@
+#include "workload/storage/restic.h"
+
+#include "formats/view/rfc3339.h"
+#include "workload/runtime/procenv.h"
+
+#include <errno.h>
+#include <jansson.h>
+#include <sodium.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define ENV_MAX      12
+#define LOCK_TRIES   10u
+#define LOCK_WAIT_US 2000000u /* at most, and so much more with each try */
+
+/* ---- how restic is called ---- */
+
+/* By this process's id, because ssh closes the descriptors that it inherits. NULL: the reason is set. */
+static const char *memory_file(struct backup_job *job, struct bytes content)
+{
+    int fd = subprocess_file(content);
+
+    if (fd >= 0)
+        return arena_printf(&job->mem, "/proc/%d/fd/%d", (int)getpid(), fd);
+    backup_job_fail(job, "cannot create a file in memory: %s", strerror(errno));
+    return NULL;
+}
+
+/* restic splits the command at spaces; backup_target_parse() allows none in its parts. */
+static bool set_ssh_command(struct restic *r, const struct backup_target *target,
+                            const struct backup_credentials *keys)
+{
+    struct backup_job *job = r->job;
+    const char *key = keys->private_key ? memory_file(job, bytes_str(keys->private_key)) : "";
+    const char *hosts = keys->known_hosts ? memory_file(job, bytes_str(keys->known_hosts)) : "";
+    struct buf text = {0};
+
+    if (!key || !hosts)
+        return false;
+    buf_str(&text, "sftp.command=ssh -o BatchMode=yes -o StrictHostKeyChecking=yes "
+                   "-o UpdateHostKeys=no -o ConnectTimeout=20 -o ServerAliveInterval=15");
+    if (*key)
+        buf_printf(&text, " -o IdentitiesOnly=yes -i %s", key);
+    if (*hosts)
+        buf_printf(&text, " -o UserKnownHostsFile=%s", hosts);
+    if (target->port.len)
+        buf_printf(&text, " -p " BYTES_FMT, BYTES_ARG(target->port));
+    if (target->user.len)
+        buf_printf(&text, " -l " BYTES_FMT, BYTES_ARG(target->user));
+    buf_printf(&text, " -s " BYTES_FMT " sftp", BYTES_ARG(target->host));
+    r->sftp_option = arena_str(&job->mem, buf_bytes(&text));
+    buf_deinit(&text);
+    return true;
+}
+
+static void set_env(struct restic *r, const char *password, const struct backup_credentials *keys)
+{
+    struct backup_job *job = r->job;
+    const char *const variables[][2] = {
+        {"PATH", ROOT_ENV_PATH},
+        {"RESTIC_REPOSITORY", r->repository},
+        {"RESTIC_PASSWORD_FILE", password},
+        {"RESTIC_CACHE_DIR", arena_printf(&job->mem, "%s/" BACKUP_CACHE, job->root)},
+        {"TMPDIR", job->workspace},
+        {"TZ", "UTC"},
+        {"AWS_ACCESS_KEY_ID", keys->access_key},
+        {"AWS_SECRET_ACCESS_KEY", keys->secret_key},
+        {"AWS_SESSION_TOKEN", keys->session_token},
+        {"AWS_DEFAULT_REGION", keys->region},
+    };
+    size_t n = 0;
+
+    r->env = arena_array(&job->mem, ENV_MAX, sizeof(*r->env));
+    for (size_t i = 0; i < sizeof(variables) / sizeof(*variables); i++) {
+        if (variables[i][1])
+            r->env[n++] = arena_printf(&job->mem, "%s=%s", variables[i][0], variables[i][1]);
+    }
+}
+
+bool restic_open(struct restic *ret, struct backup_job *job)
+{
+    struct backup_credentials keys;
+    struct backup_target target;
+    const char *wrong = backup_target_parse(&target, job->order.repository);
+
+    *ret = (struct restic){
+        .job = job, .kind = target.kind, .repository = arena_str(&job->mem, job->order.repository)};
+    if (wrong)
+        return backup_job_fail(job, "the repository %s", wrong);
+    wrong = backup_credentials_parse(&keys, target.kind, job->order.credentials, &job->mem);
+    if (wrong)
+        return backup_job_fail(job, "the secret under `credentials` %s", wrong);
+    const char *password = memory_file(job, job->order.password);
+
+    if (password)
+        set_env(ret, password, &keys);
+    return password && (target.kind != BACKUP_TARGET_SFTP || set_ssh_command(ret, &target, &keys));
+}
+
+/* The rest of the last line that has `start`; NULL: there is none. */
+static const char *line_with(const char *text, const char *start, struct arena *mem)
+{
+    const char *at = NULL;
+
+    for (const char *next = text; (next = strstr(next, start)) != NULL; next++)
+        at = next;
+
+    return at ? arena_printf(mem, "%.*s", (int)strcspn(at + strlen(start), "\r\n"),
+                             at + strlen(start))
+              : NULL;
+}
+
+/* restic ends with advice or a stack trace. The cause is in the line of ssh, or in the fatal one. */
+static bool fail(struct restic *r, const struct subprocess *p)
+{
+    struct arena *mem = &r->job->mem;
+    const char *ssh = line_with(p->errors, "subprocess ssh: ", mem);
+    const char *fatal = line_with(p->errors, "Fatal: ", mem);
+
+    if (p->status < 0 || p->status == SUBPROCESS_ABSENT)
+        return backup_job_fail(r->job, "%s", subprocess_reason(p, mem));
+    if (fatal && strstr(fatal, "wrong password"))
+        return backup_job_fail(r->job,
+                               "the password does not open %s: set the secret to the one that "
+                               "the repository was created with",
+                               r->repository);
+    /* After errors in single files, the last line only counts them. */
+    const char *first = line_with(p->errors, "ignoring error for ", mem);
+
+    if (first && fatal && !ssh)
+        return backup_job_fail(
+            r->job,
+            "restic: %s; `restic check --read-data` finds damage in the repository. "
+            "The first error: %s",
+            fatal, first);
+    return backup_job_fail(r->job, "restic: %s",
+                           ssh     ? ssh
+                           : fatal ? fatal
+                                   : subprocess_reason(p, mem));
+}
+
+static int run_once(struct restic *r, struct subprocess *call, const char *const *arguments)
+{
+    size_t n = 0, at = 0;
+
+    while (arguments[n])
+        n++;
+    const char **argv = arena_array(&r->job->mem, n + 5, sizeof(*argv));
+
+    argv[at++] = "restic";
+    argv[at++] = "--cleanup-cache";
+    if (r->sftp_option) {
+        argv[at++] = "--option";
+        argv[at++] = r->sftp_option;
+    }
+    memcpy(argv + at, arguments, n * sizeof(*argv));
+    call->argv = argv;
+    call->env = r->env;
+    if (call->input)
+        lseek(call->input, 0, SEEK_SET);
+    return subprocess_run(call, &r->job->mem);
+}
+
+/* `restic unlock` removes only the locks of processes that have ended. Other replicas use the repository too. */
+bool restic_run(struct restic *r, struct subprocess *call)
+{
+    const char *const *arguments = call->argv;
+    struct subprocess unlock = {.timeout_us = RESTIC_QUICK_US};
+
+    for (unsigned tries = 1; run_once(r, call, arguments) != 0 && tries < LOCK_TRIES &&
+                             strstr(call->errors, "is already locked");
+         tries++) {
+        (void)run_once(r, &unlock, (const char *[]){"unlock", NULL});
+        usleep(randombytes_uniform(tries * LOCK_WAIT_US));
+    }
+    return call->status == 0 || fail(r, call);
+}
+
+/* ---- snapshots ---- */
+
+static void read_tags(struct restic_snapshot *ret, const json_t *tags, struct arena *mem)
+{
+    struct backup_part *parts = arena_array(mem, json_array_size(tags), sizeof(*parts));
+
+    ret->parts = parts;
+    for (size_t i = 0; i < json_array_size(tags) && ret->parts_n < SNAPSHOT_INFO_PARTS_MAX_ITEMS;
+         i++) {
+        const char *tag = json_string_value(json_array_get(tags, i));
+        const char *equals = tag ? strchr(tag, '=') : NULL;
+
+        if (equals && ulid_parse(&parts[ret->parts_n].id, bytes_str(equals + 1)) == 0)
+            parts[ret->parts_n++].name = arena_bytes(mem, bytes_of(tag, (size_t)(equals - tag)));
+    }
+}
+
+static bool read_snapshot(struct restic_snapshot *ret, const json_t *object, struct arena *mem)
+{
+    const char *id = json_string_value(json_object_get(object, "id"));
+    const char *host = json_string_value(json_object_get(object, "hostname"));
+    const char *time = json_string_value(json_object_get(object, "time"));
+
+    if (!id || strlen(id) > SNAPSHOT_INFO_ID_MAX || !*id || id[strspn(id, "0123456789abcdef")] ||
+        !time || !rfc3339_read(time, &ret->time_ms))
+        return false;
+    ret->id = arena_printf(mem, "%s", id);
+    ret->host = arena_printf(mem, "%s", host ? host : "");
+    read_tags(ret, json_object_get(object, "tags"), mem);
+    return true;
+}
+
+static int by_time(const void *a, const void *b)
+{
+    const struct restic_snapshot *x = a, *y = b;
+
+    return x->time_ms != y->time_ms ? (x->time_ms < y->time_ms ? -1 : 1) : strcmp(x->id, y->id);
+}
+
+/* Without a lock, so that a full or read-only target can be read. */
+bool restic_list(struct restic *r, struct restic_snapshots *ret)
+{
+    struct subprocess call = {.argv = (const char *[]){"snapshots", "--no-lock", "--json", NULL},
+                              .timeout_us = RESTIC_QUICK_US};
+
+    *ret = (struct restic_snapshots){0};
+    if (!restic_run(r, &call)) {
+        ret->absent = strstr(call.errors, "Is there a repository at") != NULL;
+        return false;
+    }
+    /* With --cleanup-cache a line about that may come first. */
+    const uint8_t *line =
+        call.output.len ? memrchr(call.output.data, '\n', call.output.len - 1) : NULL;
+    size_t skip = line ? (size_t)(line - call.output.data) : 0;
+    json_t *list = call.output.len ? json_loadb((const char *)call.output.data + skip,
+                                                call.output.len - skip, JSON_DECODE_ANY, NULL)
+                                   : NULL;
+    struct restic_snapshot *items =
+        arena_array(&r->job->mem, json_array_size(list), sizeof(*items));
+    bool ok = json_is_array(list) || json_is_null(list);
+
+    for (; ok && ret->count < json_array_size(list); ret->count++)
+        ok = read_snapshot(&items[ret->count], json_array_get(list, ret->count), &r->job->mem);
+    json_decref(list);
+    if (ok && ret->count)
+        qsort(items, ret->count, sizeof(*items), by_time);
+    ret->items = items;
+    return ok || backup_job_fail(r->job, "cannot read restic's list of snapshots");
+}
+
+const struct restic_snapshot *restic_newest(const struct restic_snapshots *all, const char *host,
+                                            int64_t until_ms)
+{
+    for (size_t i = all->count; i-- > 0;) {
+        if (strcmp(all->items[i].host, host) == 0 &&
+            (!until_ms || all->items[i].time_ms <= until_ms))
+            return &all->items[i];
+    }
+    return NULL;
+}
+
+const struct backup_part *restic_part(const struct restic_snapshot *s, struct bytes name)
+{
+    for (uint32_t i = 0; i < s->parts_n; i++) {
+        if (bytes_equal(s->parts[i].name, name))
+            return &s->parts[i];
+    }
+    return NULL;
+}
+
+const char *restic_host(struct backup_job *job)
+{
+    return arena_printf(&job->mem, RESTIC_SLOT_PREFIX BYTES_FMT, BYTES_ARG(job->order.slot));
+}

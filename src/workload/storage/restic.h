@@ -1,0 +1,54 @@
+#ifndef KITH_BACKUP_RESTIC_H
+#define KITH_BACKUP_RESTIC_H
+/*
+ * A job's repository, through restic 0.14 or later. The password and an SSH key are files in this process's memory.
+ *
+ * A snapshot of data has the host name `slot-SLOT` and a tag PART=ID for each of its directories. A snapshot of secrets
+ * has the host name `secrets`.
+ */
+#include "lib/base/backup_target.h"
+#include "workload/storage/backup_job.h"
+#include "workload/storage/subprocess.h"
+
+#define RESTIC_SLOT_PREFIX  "slot-"
+#define RESTIC_SECRETS      "secrets"
+#define RESTIC_SECRETS_FILE "secrets.json"
+#define RESTIC_QUICK_US     (90 * KITH_SEC) /* for what reads only metadata */
+
+struct restic {
+    struct backup_job *job;
+    enum backup_target_kind kind;
+    const char *repository;
+    const char *sftp_option; /* NULL: none */
+    char **env;
+};
+
+bool restic_open(struct restic *ret, struct backup_job *job);
+
+/* `call->argv` has restic's arguments, without its name. It waits a while for a locked repository. */
+bool restic_run(struct restic *r, struct subprocess *call);
+
+struct restic_snapshot {
+    const char *id, *host;
+    int64_t time_ms;
+    const struct backup_part *parts; /* by its tags, without `directory` */
+    uint32_t parts_n;
+};
+
+struct restic_snapshots {
+    const struct restic_snapshot *items; /* oldest first */
+    size_t count;
+    bool absent; /* after a failure: restic has found no repository, or has not reached it */
+};
+
+bool restic_list(struct restic *r, struct restic_snapshots *ret);
+
+/* The newest of this host name that is not later than `until_ms`, unless that is 0. NULL: none. */
+const struct restic_snapshot *restic_newest(const struct restic_snapshots *all, const char *host,
+                                            int64_t until_ms);
+/* NULL: it has no such part. */
+const struct backup_part *restic_part(const struct restic_snapshot *s, struct bytes name);
+/* The host name of the job's slot. */
+const char *restic_host(struct backup_job *job);
+
+#endif

@@ -1,0 +1,362 @@
+#include "workload/storage/restoring.h"
+
+#include "core/wire/text.h"
+#include "formats/view/rfc3339.h"
+#include "lib/os/file.h"
+#include "workload/runtime/procenv.h"
+#include "workload/runtime/storage_layout.h"
+#include "workload/storage/pool_set.h"
+#include "workload/storage/restic.h"
+#include "workload/storage/secrets_file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <jansson.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define SHORT_ID 8
+
+static bool list_repository(struct restic *r, struct restic_snapshots *ret, struct backup_job *job)
+{
+    if (!restic_open(r, job))
+        return false;
+    if (restic_list(r, ret))
+        return true;
+    return ret->absent && backup_job_fail(job, "there is no repository at %s (%s)", r->repository,
+                                          buf_cstr(&job->why));
+}
+
+static bool is_of_data(const struct restic_snapshot *s)
+{
+    return bytes_starts(bytes_str(s->host), bytes_str(RESTIC_SLOT_PREFIX));
+}
+
+/* ---- where the data are exchanged ---- */
+
+/* Directories are renamed, so these are on the file system of the data. In the pool that means their subvolume. */
+struct site {
+    const char *download;
+    const char *aside; /* of the former data; it exists once the download is complete */
+    const char *live;  /* the subvolume; NULL: the data are not in the pool */
+    const char
+        *kept; /* where the former data go from there, so that the standbys do not keep them */
+};
+
+/* NULL: it is not in the pool. */
+static const char *subvolume_of(struct backup_job *job, const struct backup_part *part)
+{
+    const char *place =
+        part->directory.len
+            ? procenv_data_dir(&job->mem, job->data, part->directory, job->order.slot)
+            : storage_volume_path(&job->mem, job->data, &part->id, (struct bytes){0});
+    const char *target = pool_layout_target(place, &job->mem);
+
+    return target ? arena_printf(&job->mem, "%s/data/" POOL_DIRECTORY "/%.*s", job->data,
+                                 (int)(strrchr(target, '/') - target), target)
+                  : NULL;
+}
+
+static bool find_site(struct site *ret, struct backup_job *job)
+{
+    struct arena *mem = &job->mem;
+    const char *live = job->order.parts_n ? subvolume_of(job, &job->order.parts[0]) : NULL;
+    const char *name = arena_printf(mem, "%s." BYTES_FMT, ulid_text(&job->order.request).s,
+                                    BYTES_ARG(job->order.slot));
+
+    *ret = (struct site){.download = backup_job_path(job, BACKUP_RESTORE),
+                         .aside = arena_printf(mem, "%s/" BACKUP_REPLACED "/%s", job->root, name)};
+    for (uint32_t i = 1; i < job->order.parts_n; i++) {
+        const char *other = subvolume_of(job, &job->order.parts[i]);
+
+        if (strcmp(live ? live : "", other ? other : "") != 0)
+            return backup_job_fail(job, "only some of its data have standby copies, so they cannot "
+                                        "be replaced together: remove `copies` for the restore");
+    }
+    if (live)
+        *ret = (struct site){
+            .download = arena_printf(mem, "%s/." BYTES_FMT POOL_INCOMING, live,
+                                     BYTES_ARG(job->order.workspace)),
+            .aside = arena_printf(mem, "%s/.%s." BACKUP_REPLACED, live, name),
+            .live = live,
+            .kept = arena_printf(mem, "%s/data/" POOL_DIRECTORY "/" BACKUP_REPLACED "/%s",
+                                 job->data, name)};
+    return true;
+}
+
+static char *part_path(struct backup_job *job, const char *directory, uint32_t part)
+{
+    return arena_printf(&job->mem, "%s/" BYTES_FMT, directory,
+                        BYTES_ARG(job->order.parts[part].name));
+}
+
+/* ---- fetch ---- */
+
+static const struct restic_snapshot *find_by_id(struct backup_job *job,
+                                                const struct restic_snapshots *all)
+{
+    const struct restic_snapshot *found = NULL;
+    size_t matches = 0;
+
+    for (size_t i = 0; i < all->count; i++) {
+        if (is_of_data(&all->items[i]) &&
+            bytes_starts(bytes_str(all->items[i].id), job->order.snapshot)) {
+            found = &all->items[i];
+            matches++;
+        }
+    }
+    if (matches == 1)
+        return found;
+    backup_job_fail(job, "%s snapshot starts with " BYTES_FMT ": `kith backups ls` lists them",
+                    matches ? "more than one" : "no", BYTES_ARG(job->order.snapshot));
+    return NULL;
+}
+
+static const struct restic_snapshot *choose(struct backup_job *job,
+                                            const struct restic_snapshots *all)
+{
+    if (job->order.snapshot.len)
+        return find_by_id(job, all);
+    const struct restic_snapshot *found = restic_newest(all, restic_host(job), job->order.at_ms);
+
+    if (!found)
+        backup_job_fail(job, "there is no backup of this slot%s%s: `kith backups ls` lists them",
+                        job->order.at_ms ? " before " : "",
+                        job->order.at_ms ? rfc3339_text(job->order.at_ms).s : "");
+    return found;
+}
+
+static const char *names_of(const struct backup_part *parts, uint32_t n, struct arena *mem)
+{
+    const char *text = "";
+
+    for (uint32_t i = 0; i < n; i++)
+        text = arena_printf(mem, "%s%s" BYTES_FMT, text, i ? ", " : "", BYTES_ARG(parts[i].name));
+    return text;
+}
+
+static bool fits(struct backup_job *job, const struct restic_snapshot *s)
+{
+    bool same = s->parts_n == job->order.parts_n;
+
+    for (uint32_t i = 0; i < job->order.parts_n; i++)
+        same = same && restic_part(s, job->order.parts[i].name);
+    return same || backup_job_fail(job,
+                                   "the snapshot %.*s has %s, but the service has %s: give it the "
+                                   "volumes of that time, or use restic itself",
+                                   SHORT_ID, s->id, names_of(s->parts, s->parts_n, &job->mem),
+                                   names_of(job->order.parts, job->order.parts_n, &job->mem));
+}
+
+static bool make_room(struct backup_job *job, const struct site *site, uint64_t bytes)
+{
+    const char *warning;
+    struct pool pool;
+
+    if (!site->live)
+        return backup_job_has_room(job, job->root, bytes, "the snapshot");
+    return pool_open(&pool, job, /* create= */ false) && pool_reserve(&pool, bytes, &warning);
+}
+
+static bool has_room_for(struct restic *r, const struct restic_snapshot *s, const struct site *site)
+{
+    struct subprocess call = {.argv = (const char *[]){"stats", "--no-lock", "--json",
+                                                       "--mode=restore-size", s->id, NULL}};
+
+    if (!restic_run(r, &call))
+        return false;
+    json_t *stats = call.output.len
+                        ? json_loadb((const char *)call.output.data, call.output.len, 0, NULL)
+                        : NULL;
+    json_int_t bytes = json_is_integer(json_object_get(stats, "total_size"))
+                           ? json_integer_value(json_object_get(stats, "total_size"))
+                           : -1;
+
+    json_decref(stats);
+    return bytes >= 0 ? make_room(r->job, site, (uint64_t)bytes)
+                      : backup_job_fail(r->job, "restic has not reported the snapshot's size");
+}
+
+static bool download(struct restic *r, const struct restic_snapshot *s, const struct site *site)
+{
+    struct backup_job *job = r->job;
+    const char *target = site->download;
+    const char *argv[] = {"restore",  "--no-lock", "--quiet", "--verify",
+                          "--target", target,      s->id,     NULL};
+    struct stat st;
+
+    if (!restic_run(r, &(struct subprocess){.argv = argv}))
+        return false;
+    for (uint32_t i = 0; i < job->order.parts_n; i++) {
+        if (lstat(part_path(job, target, i), &st) != 0 || !S_ISDIR(st.st_mode))
+            return backup_job_fail(job, "the snapshot has no directory " BYTES_FMT,
+                                   BYTES_ARG(job->order.parts[i].name));
+    }
+    int made = backup_job_sync(job, target) ? file_make_directory(site->aside, 0700) : 1;
+
+    if (made < 0)
+        backup_job_fail(job, "cannot create %s: %s", site->aside, strerror(-made));
+    return made == 0 && backup_job_sync(job, target);
+}
+
+/* The local copy is of data that are about to go, and the snapshot may need its space. */
+bool restoring_fetch(struct backup_job *job)
+{
+    struct site site;
+    const struct restic_snapshot *s;
+    struct restic_snapshots all;
+    struct restic r;
+
+    if (!find_site(&site, job) || !list_repository(&r, &all, job) || !(s = choose(job, &all)) ||
+        !fits(job, s) || !backup_job_remove(job, backup_job_path(job, BACKUP_STAMP)) ||
+        !backup_job_remove(job, backup_job_path(job, BACKUP_COPY)) ||
+        !backup_job_remove(job, site.download) || !has_room_for(&r, s, &site))
+        return false;
+    job->result.snapshot = bytes_of(s->id, strnlen(s->id, SHORT_ID));
+    job->result.time_ms = s->time_ms;
+    if (download(&r, s, &site))
+        return true;
+    (void)backup_job_remove(job, site.download);
+    return false;
+}
+
+/* ---- replace ---- */
+
+static bool exists(const char *path)
+{
+    return faccessat(AT_FDCWD, path, F_OK, AT_SYMLINK_NOFOLLOW) == 0;
+}
+
+/* A part whose download is gone has been replaced by an earlier attempt. */
+static bool replace_part(struct backup_job *job, const struct site *site, uint32_t part)
+{
+    const char *fetched = part_path(job, site->download, part);
+    const char *live = backup_job_source(job, &job->order.parts[part]);
+    const char *aside = part_path(job, site->aside, part);
+
+    if (!exists(fetched))
+        return exists(aside) || backup_job_fail(job, "the download of %s is gone", fetched);
+    if (!exists(aside) && !exists(live) && mkdir(aside, 0700) != 0)
+        return backup_job_fail(job, "cannot create %s: %s", aside, strerror(errno));
+    return (exists(aside) || backup_job_rename(job, live, aside)) &&
+           backup_job_rename(job, fetched, live);
+}
+
+static bool put_back(struct backup_job *job, const struct site *site, uint32_t part)
+{
+    const char *fetched = part_path(job, site->download, part);
+    const char *live = backup_job_source(job, &job->order.parts[part]);
+    const char *aside = part_path(job, site->aside, part);
+
+    return !exists(aside) ||
+           ((exists(fetched) || rename(live, fetched) == 0) && rename(aside, live) == 0);
+}
+
+/* Returns where the former data are. The copy shares its blocks with them. */
+static const char *take_out(struct backup_job *job, const struct site *site)
+{
+    const char *draft = arena_printf(&job->mem, "%s" POOL_INCOMING, site->kept);
+    struct subprocess cp = {
+        .argv = (const char *[]){"cp", "-aT", "--reflink=always", site->aside, draft, NULL}};
+
+    /* Only a plain pool can rename it. */
+    if (!exists(site->kept) && file_make_directory(draft, 0700) == 0 && rmdir(draft) == 0)
+        (void)rename(site->aside, site->kept);
+    if (!exists(site->kept) &&
+        !(backup_job_remove(job, draft) && file_make_directory(draft, 0700) == 0 &&
+          subprocess_run(&cp, &job->mem) == 0 && backup_job_sync(job, draft) &&
+          backup_job_rename(job, draft, site->kept) && backup_job_sync(job, site->kept))) {
+        (void)backup_job_remove(job, draft);
+        return site->aside;
+    }
+    (void)rename(site->aside, arena_printf(&job->mem, "%s" POOL_FORMER, site->aside));
+    (void)rmdir(site->download);
+    return site->kept;
+}
+
+static bool replace_all(struct backup_job *job, const struct site *site)
+{
+    bool ok = exists(site->aside) || backup_job_fail(job, "the download is gone"), undone = true;
+
+    for (uint32_t i = 0; ok && i < job->order.parts_n; i++)
+        ok = replace_part(job, site, i);
+    ok = ok && backup_job_sync(job, site->aside);
+    for (uint32_t i = 0; !ok && i < job->order.parts_n; i++)
+        undone = put_back(job, site, i) && undone;
+    return ok || backup_job_fail(job, "%s; the former data are %s%s", buf_cstr(&job->why),
+                                 undone ? "in place" : "partly in ", undone ? "" : site->aside);
+}
+
+bool restoring_replace(struct backup_job *job)
+{
+    struct site site;
+
+    if (!find_site(&site, job) || !((site.kept && exists(site.kept)) || replace_all(job, &site)))
+        return false;
+    if (job->order.discard && !site.live)
+        return backup_job_remove(job, site.aside);
+    job->result.text =
+        wire_text_make(&job->mem, bytes_str(site.live ? take_out(job, &site) : site.aside),
+                       BACKUP_RESULT_TEXT_MAX);
+    return true;
+}
+
+/* ---- list and secrets ---- */
+
+static struct snapshot_info describe(const struct restic_snapshot *s, struct arena *mem)
+{
+    struct bytes *parts = arena_array(mem, s->parts_n, sizeof(*parts));
+
+    for (uint32_t i = 0; i < s->parts_n; i++)
+        parts[i] = wire_text_make(mem, s->parts[i].name, SNAPSHOT_INFO_PARTS_MAX);
+    return (struct snapshot_info){
+        .id = bytes_of(s->id, strnlen(s->id, SHORT_ID)),
+        .time_ms = s->time_ms,
+        .slot = wire_text_make(mem, bytes_str(s->host + strlen(RESTIC_SLOT_PREFIX)),
+                               SNAPSHOT_INFO_SLOT_MAX),
+        .parts = parts,
+        .parts_n = s->parts_n};
+}
+
+bool restoring_list(struct backup_job *job, struct buf *out)
+{
+    struct restic_snapshots all;
+    struct restic r;
+
+    if (!list_repository(&r, &all, job))
+        return false;
+    if (all.count > SNAPSHOT_LIST_SNAPSHOTS_MAX_ITEMS)
+        return backup_job_fail(job, "the repository has too many snapshots: use restic itself");
+    struct snapshot_info *infos = arena_array(&job->mem, all.count, sizeof(*infos));
+    struct snapshot_list list = {.snapshots = infos};
+
+    for (size_t i = 0; i < all.count; i++) {
+        if (is_of_data(&all.items[i]))
+            infos[list.snapshots_n++] = describe(&all.items[i], &job->mem);
+    }
+    snapshot_list_encode(out, &list);
+    return true;
+}
+
+bool restoring_secrets(struct backup_job *job)
+{
+    struct restic_snapshots all;
+    struct restic r;
+
+    if (!list_repository(&r, &all, job))
+        return false;
+    const struct restic_snapshot *s = restic_newest(&all, RESTIC_SECRETS, /* until_ms= */ 0);
+
+    if (!s)
+        return true;
+    struct subprocess call = {
+        .argv = (const char *[]){"dump", "--no-lock", "--quiet", s->id, RESTIC_SECRETS_FILE, NULL},
+        .timeout_us = RESTIC_QUICK_US};
+
+    return restic_run(&r, &call) &&
+           (secrets_file_read(&job->result, call.output, &job->mem) ||
+            backup_job_fail(job, "cannot read " RESTIC_SECRETS_FILE " of the snapshot %.*s",
+                            SHORT_ID, s->id));
+}

@@ -1,0 +1,232 @@
+#include "workload/storage/saving.h"
+
+#include "core/wire/text.h"
+#include "formats/view/rfc3339.h"
+#include "lib/os/clock.h"
+#include "workload/runtime/exec_plan.h"
+#include "workload/storage/local_copy.h"
+#include "workload/storage/pausing.h"
+#include "workload/storage/restic.h"
+#include "workload/storage/secrets_file.h"
+
+#include <errno.h>
+#include <jansson.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define BEFORE_OUTPUT_MAX ((size_t)1 << 20)
+#define SLOW_PASS_US      (2 * KITH_SEC) /* then much may have changed again, and one more follows */
+#define SHORT_ID          8
+
+/* ---- prepare ---- */
+
+/* restic would create the directories above the repository, also on the disk below a mount point that is gone. */
+static bool has_parent(struct restic *r)
+{
+    const char *parent = arena_printf(
+        &r->job->mem, "%.*s", (int)(strrchr(r->repository, '/') - r->repository), r->repository);
+    struct stat st;
+
+    if (stat(parent, &st) == 0 && S_ISDIR(st.st_mode))
+        return true;
+    return backup_job_fail(r->job, "this host has no directory %s: create it, or mount it", parent);
+}
+
+/* `restic init` refuses to touch an existing repository. */
+static bool open_or_create(struct restic *r, struct restic_snapshots *ret)
+{
+    struct backup_job *job = r->job;
+    struct subprocess init = {.argv = (const char *[]){"init", NULL},
+                              .timeout_us = RESTIC_QUICK_US};
+
+    if (r->kind == BACKUP_TARGET_DIRECTORY && !has_parent(r))
+        return false;
+    if (restic_list(r, ret) || !ret->absent)
+        return !job->why.len;
+    if (!job->order.may_create)
+        return backup_job_fail(
+            job,
+            "the repository with the earlier backups cannot be found (%s). If it is "
+            "lost, `kith backups run --force` creates a new one",
+            buf_cstr(&job->why));
+    buf_reset(&job->why);
+    return restic_run(r, &init);
+}
+
+static bool continues(const struct backup_order *order, const struct restic_snapshot *last)
+{
+    bool shares = false;
+
+    for (uint32_t i = 0; i < order->parts_n; i++) {
+        const struct backup_part *former = restic_part(last, order->parts[i].name);
+
+        if (former && !ulid_equal(&former->id, &order->parts[i].id))
+            return false;
+        shares = shares || former;
+    }
+    return shares;
+}
+
+static bool run_before(struct backup_job *job)
+{
+    const struct hook_spec *hook = &job->order.before;
+    struct exec_plan plan = {.data = job->data,
+                             .kith_run = job->kith_run,
+                             .instance = job->order.instances[0],
+                             .argv = hook->argv,
+                             .argv_n = hook->argv_n,
+                             .timeout_ms = hook->timeout_ms};
+    char **argv, **env;
+
+    if (!exec_plan(&plan, &argv, &env, &job->mem))
+        return backup_job_fail(job, "the instance has ended before its command could run");
+    struct subprocess command = {.argv = (const char *const *)argv,
+                                 .env = env,
+                                 .timeout_us = hook->timeout_ms * KITH_MS,
+                                 .output_max = BEFORE_OUTPUT_MAX};
+    int status = subprocess_run(&command, &job->mem);
+
+    if (status == SUBPROCESS_TOO_MUCH)
+        return backup_job_fail(job,
+                               "the command under `before` has printed more than 1 MiB, which is "
+                               "not saved: have it write to a file in a volume");
+    if (status == SUBPROCESS_TIMED_OUT)
+        return backup_job_fail(job, "the command under `before` has not finished within %u ms",
+                               hook->timeout_ms);
+    return status == 0 || backup_job_fail(job, "the command under `before` has failed: %s",
+                                          subprocess_reason(&command, &job->mem));
+}
+
+bool saving_prepare(struct backup_job *job)
+{
+    struct restic_snapshots all;
+    struct restic r;
+    bool is_last = !job->order.pause_ms;
+
+    if (!restic_open(&r, job) || !open_or_create(&r, &all))
+        return false;
+    const struct restic_snapshot *last = restic_newest(&all, restic_host(job), /* until_ms= */ 0);
+
+    if (last && !job->order.may_differ && !continues(&job->order, last))
+        return backup_job_fail(
+            job, "the repository's last backup is of other data. `kith restore` brings "
+                 "them back; `kith backups run --force` goes on with the present data");
+    if (!backup_job_remove(job, backup_job_path(job, BACKUP_RESTORE)) ||
+        (job->order.instances_n && !run_before(job)))
+        return false;
+    kith_time began_us = clock_now_us();
+
+    return local_copy_update(job, is_last) &&
+           (is_last || clock_now_us() - began_us < SLOW_PASS_US || local_copy_update(job, is_last));
+}
+
+bool saving_capture(struct backup_job *job)
+{
+    struct pausing pause;
+    bool copied = pausing_begin(&pause, job) && local_copy_complete(job);
+
+    return pausing_end(&pause, job) && copied;
+}
+
+/* ---- upload ---- */
+
+/* The last line of `restic backup --json` is its summary. */
+static bool take_snapshot_id(struct backup_job *job, struct bytes output)
+{
+    const uint8_t *line = output.len ? memrchr(output.data, '\n', output.len - 1) : NULL;
+    size_t skip = line ? (size_t)(line - output.data) : 0;
+    json_t *summary = output.len
+                          ? json_loadb((const char *)output.data + skip, output.len - skip, 0, NULL)
+                          : NULL;
+    const char *id = json_string_value(json_object_get(summary, "snapshot_id"));
+
+    if (id)
+        job->result.snapshot = wire_text_make(&job->mem, bytes_of(id, strnlen(id, SHORT_ID)),
+                                              BACKUP_RESULT_SNAPSHOT_MAX);
+    json_decref(summary);
+    return job->result.snapshot.len || backup_job_fail(job, "restic has reported no snapshot");
+}
+
+static bool save_data(struct restic *r)
+{
+    struct backup_job *job = r->job;
+    const char **argv = arena_array(&job->mem, 8 + 2 * job->order.parts_n, sizeof(*argv));
+    struct subprocess call = {.argv = argv, .cwd = backup_job_path(job, BACKUP_COPY)};
+    struct rfc3339 time = rfc3339_text(job->order.at_ms);
+    size_t n = 0;
+
+    argv[n++] = "backup";
+    argv[n++] = "--json";
+    argv[n++] = "--quiet";
+    argv[n++] = arena_printf(&job->mem, "--host=%s", restic_host(job));
+    /* In restic's time zone, which is UTC. Go also reads a fraction after the seconds. */
+    argv[n++] =
+        arena_printf(&job->mem, "--time=%.10s %.12s", time.s, time.s + strlen("2026-12-24T"));
+    for (uint32_t i = 0; i < job->order.parts_n; i++) {
+        const struct backup_part *part = &job->order.parts[i];
+
+        if (access(arena_printf(&job->mem, "%s/" BYTES_FMT, call.cwd, BYTES_ARG(part->name)),
+                   F_OK) != 0)
+            return backup_job_fail(job, "the local copy in %s was removed meanwhile", call.cwd);
+        argv[n++] = arena_printf(&job->mem, "--tag=" BYTES_FMT "=%s", BYTES_ARG(part->name),
+                                 ulid_text(&part->id).s);
+    }
+    argv[n] = ".";
+    return restic_run(r, &call) && take_snapshot_id(job, call.output);
+}
+
+static bool save_secrets(struct restic *r)
+{
+    struct backup_job *job = r->job;
+    struct subprocess call = {
+        .argv = (const char *[]){"backup", "--quiet", "--stdin", "--host=" RESTIC_SECRETS,
+                                 "--stdin-filename=" RESTIC_SECRETS_FILE, NULL},
+        .cwd = "/",
+        .input = subprocess_file(
+            secrets_file_write(job->order.secrets, job->order.secrets_n, &job->mem))};
+
+    if (call.input < 0)
+        return backup_job_fail(job, "cannot create a file in memory: %s", strerror(errno));
+    return restic_run(r, &call);
+}
+
+/* Only the snapshots of this slot, and those of secrets. Without a policy restic removes nothing. */
+static bool apply_retention(struct restic *r)
+{
+    struct backup_job *job = r->job;
+    const struct backup_keep *keep = &job->order.keep;
+    struct arena *mem = &job->mem;
+    const char *argv[] = {"forget",
+                          "--quiet",
+                          "--group-by=host",
+                          arena_printf(mem, "--host=%s", restic_host(job)),
+                          arena_printf(mem, "--host=%s", RESTIC_SECRETS),
+                          arena_printf(mem, "--keep-last=%u", keep->last),
+                          arena_printf(mem, "--keep-hourly=%u", keep->hourly),
+                          arena_printf(mem, "--keep-daily=%u", keep->daily),
+                          arena_printf(mem, "--keep-weekly=%u", keep->weekly),
+                          arena_printf(mem, "--keep-monthly=%u", keep->monthly),
+                          arena_printf(mem, "--keep-yearly=%u", keep->yearly),
+                          NULL};
+
+    return restic_run(r, &(struct subprocess){.argv = argv}) &&
+           (!job->order.prune ||
+            restic_run(r,
+                       &(struct subprocess){.argv = (const char *[]){"prune", "--quiet", NULL}}));
+}
+
+bool saving_upload(struct backup_job *job)
+{
+    struct restic r;
+
+    if (!restic_open(&r, job) || (job->order.secrets_n && !save_secrets(&r)) || !save_data(&r))
+        return false;
+    if (!apply_retention(&r))
+        job->result.text =
+            wire_text_make(&job->mem,
+                           bytes_str(arena_printf(&job->mem, "old backups were not removed: %s",
+                                                  buf_cstr(&job->why))),
+                           BACKUP_RESULT_TEXT_MAX);
+    return true;
+}

@@ -1,2 +1,0 @@
-unit_modules = ['write_limit']
-unit_sources = files('../store/folder.c')

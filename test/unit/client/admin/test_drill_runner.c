@@ -1,0 +1,114 @@
+#include "client/admin/drill_runner.h"
+#include "fake_daemon.h"
+
+#include <string.h>
+
+#include "test.h"
+
+static struct drill_runner drill;
+static struct buf changes; /* in the order of their requests */
+static bool exists, runs;
+static enum backup_outcome outcome;
+
+static enum kith_client_result list_services(const struct get_services *request)
+{
+    struct service_spec db = {.name = bytes_str("db"),
+                              .container.image = bytes_str("postgres"),
+                              .check.kind = CHECK_KIND_TCP};
+    bool is_origin = bytes_equal_str(request->service, "db");
+    struct service_info one = {.name = is_origin ? db.name : drill.scratch.name,
+                               .spec = is_origin ? &db : &drill.scratch};
+
+    return fake_daemon_reply(
+        WIRE_SERVICES, &(struct services){.services = &one, .services_n = is_origin || exists});
+}
+
+static enum kith_client_result apply_change(const char *name, bool then_exists, bool then_runs)
+{
+    buf_printf(&changes, "%s ", name);
+    exists = then_exists;
+    runs = then_runs;
+    return fake_daemon_reply(WIRE_CHANGED, &(struct changed){0});
+}
+
+static enum kith_client_result respond(enum wire_kind kind, const void *request)
+{
+    const struct change *change = request;
+    struct backup_info backup = {.request = drill.restore.id,
+                                 .outcome = outcome,
+                                 .result = bytes_str("snapshot 1; details")};
+
+    switch (kind) {
+    case WIRE_GET_SERVICES:
+        return list_services(request);
+    case WIRE_APPLY:
+        return apply_change("apply", true, true);
+    case WIRE_CHANGE:
+        assert_true(bytes_equal(change->service, drill.scratch.name));
+        return apply_change(command_kind_name(change->kind), change->kind != COMMAND_KIND_RM,
+                            change->kind == COMMAND_KIND_START);
+    case WIRE_RESTORE_BACKUP:
+        assert_true(
+            bytes_equal(((const struct restore_backup *)request)->service, drill.scratch.name));
+        buf_str(&changes, "restore ");
+        return fake_daemon_reply(WIRE_DONE, &(struct done){0});
+    case WIRE_GET_ROLLOUT:
+        return fake_daemon_reply(WIRE_ROLLOUT,
+                                 &(struct rollout){.settled = true, .wanted = runs, .well = runs});
+    case WIRE_GET_BACKUPS:
+        return fake_daemon_reply(WIRE_BACKUP_LIST,
+                                 &(struct backup_list){.backups = &backup, .backups_n = 1});
+    case WIRE_GET_VOLUMES:
+        return fake_daemon_reply(WIRE_VOLUME_LIST, &(struct volume_list){0});
+    case WIRE_GET_MEMBERS:
+        return fake_daemon_reply(WIRE_MEMBER_LIST, &(struct member_list){0});
+    default:
+        return KITH_CLIENT_TIMEOUT;
+    }
+}
+
+static void run_drill(sig_atomic_t interrupted, int expected_status, const char *expected_changes,
+                      const char *expected_text)
+{
+    const char *summary = NULL;
+
+    drill = (struct drill_runner){
+        .conn = fake_daemon_start(respond),
+        .restore = {.id = {{5}}, .service = bytes_str("db"), .from = bytes_str("db")},
+        .interrupted = &interrupted};
+    assert_int_equal(drill_runner_prepare(&drill), KITH_DONE);
+    assert_int_equal(drill_runner_run(&drill, &summary), expected_status);
+    assert_int_equal(drill_runner_clean_up(&drill), KITH_DONE);
+    const char *errors = fake_daemon_stop();
+
+    assert_string_equal(buf_cstr(&changes), expected_changes);
+    assert_non_null(strstr(summary ? summary : errors, expected_text));
+    buf_deinit(&changes);
+    arena_deinit(&drill.mem);
+}
+
+static void the_scratch_service_is_stopped_for_the_restore_and_then_removed(void **state)
+{
+    (void)state;
+    outcome = BACKUP_OUTCOME_SUCCEEDED;
+    run_drill(0, KITH_DONE, "apply stop restore start rm ",
+              "the drill passed: snapshot 1, and db became healthy");
+}
+
+static void it_is_also_removed_after_a_failure_or_an_interruption(void **state)
+{
+    (void)state;
+    outcome = BACKUP_OUTCOME_FAILED;
+    run_drill(0, KITH_FAILED, "apply stop restore rm ", "the drill failed: snapshot 1; details");
+    run_drill(1, KITH_FAILED, "apply rm ", "the drill was interrupted");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_scratch_service_is_stopped_for_the_restore_and_then_removed),
+        cmocka_unit_test(it_is_also_removed_after_a_failure_or_an_interruption),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

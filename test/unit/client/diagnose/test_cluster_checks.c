@@ -1,0 +1,103 @@
+#include "client/diagnose/cluster_checks.h"
+#include "core/wire/gen/telemetry.h"
+
+#include <string.h>
+
+#include "test.h"
+
+static const struct cluster_check *check_named(const char *name)
+{
+    for (size_t i = 0; i < cluster_checks_n; i++) {
+        if (strcmp(cluster_checks[i].name, name) == 0)
+            return &cluster_checks[i];
+    }
+    fail();
+    return NULL;
+}
+
+static void half_of_the_voters_are_no_quorum(void **state)
+{
+    (void)state;
+    struct member_info members[] = {
+        {.name = bytes_str("h1"), .state = MEMBER_STATE_ALIVE, .votes = true},
+        {.name = bytes_str("h2"), .state = MEMBER_STATE_LEFT, .votes = true}};
+    struct findings f = {0};
+    struct buf out = {0};
+
+    check_named("hosts")->evaluate(&f, &(struct member_list){.members = members, .members_n = 2},
+                                   0);
+    findings_print(&out, &f);
+    assert_string_equal(
+        buf_cstr(&out),
+        "ok       hosts         1 of 1 alive\n"
+        "failed   quorum        only 1 of 2 voters are alive, so locks, jobs and failovers are blocked\n"
+        "                       Bring the missing hosts back. If they are permanently lost, see `kith voters reset`.\n"
+        "\n1 problem, 0 warnings.\n");
+    buf_deinit(&out);
+    findings_deinit(&f);
+}
+
+static void a_failing_export_is_a_warning_for_a_minute(void **state)
+{
+    (void)state;
+    const struct cluster_check *check = check_named("telemetry");
+    struct telemetry_info info = {.exports = &(struct export_info){.failing_ms = 1000,
+                                                                   .host = bytes_str("h1"),
+                                                                   .error = bytes_str("refused")},
+                                  .exports_n = 1};
+    struct findings f = {0};
+
+    assert_false(cluster_check_is_supported(check, &(struct info){0}));
+    assert_true(cluster_check_is_supported(
+        check, &(struct info){.counters = &(struct counter){.name = bytes_str("telemetry.sinks")},
+                              .counters_n = 1}));
+    check->evaluate(&f, &info, 61000);
+    check->evaluate(&f, &info, 61001);
+    assert_int_equal(f.items[0].level, FINDING_WARNING);
+    assert_int_equal(f.items[1].level, FINDING_FAILED);
+    findings_deinit(&f);
+}
+
+static void a_missing_permission_is_no_failure_but_silence_is(void **state)
+{
+    (void)state;
+    struct findings f = {0};
+
+    cluster_check_failed(&f, check_named("volumes"),
+                         &(struct failed){.code = FAIL_CODE_NOT_ALLOWED});
+    assert_int_equal(f.items[0].level, FINDING_SKIPPED);
+    cluster_check_failed(&f, check_named("volumes"), NULL);
+    json_t *json = findings_json(&f);
+
+    assert_true(json_is_false(json_object_get(json, "ok")));
+    assert_int_equal(json_array_size(json_object_get(json, "checks")), 2);
+    json_decref(json);
+    findings_deinit(&f);
+}
+
+static void a_host_without_members_has_not_joined(void **state)
+{
+    (void)state;
+    struct findings f = {0};
+    struct buf out = {0};
+
+    check_named("hosts")->evaluate(&f, &(struct member_list){0}, 0);
+    findings_print(&out, &f);
+    assert_non_null(
+        strstr(buf_cstr(&out), "failed   hosts         this host has not joined a cluster\n"));
+    assert_non_null(strstr(buf_cstr(&out), "1 problem, 0 warnings."));
+    buf_deinit(&out);
+    findings_deinit(&f);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(half_of_the_voters_are_no_quorum),
+        cmocka_unit_test(a_failing_export_is_a_warning_for_a_minute),
+        cmocka_unit_test(a_missing_permission_is_no_failure_but_silence_is),
+        cmocka_unit_test(a_host_without_members_has_not_joined),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

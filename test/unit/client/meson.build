@@ -1,3 +1,0 @@
-unit_modules = ['address', 'cache', 'cache_tier', 'client', 'flag', 'lookup', 'pick', 'socket', 'watch']
-unit_deps = [threads, czmq] # for the peers that the tests play
-unit_sources = files('fake_peer.c', 'place.c')

@@ -1,0 +1,136 @@
+/* Who may send each message, and with which permissions. Any change shows as a diff of required_permissions.txt. */
+#include "core/control/access/required_permissions.h"
+
+#include "core/auth/access_text.h"
+#include "core/auth/rolebook.h"
+#include "core/control/control_internal.h"
+#include "golden.h"
+#include "world.h"
+
+#define SAMPLE_DEPTH 2
+
+static const char *const senders[] = {
+    [AUTHORITY_NOTHING] = "nothing",     [AUTHORITY_HELLO] = "hello",
+    [AUTHORITY_GOSSIP] = "gossip",       [AUTHORITY_FORWARD] = "forward",
+    [AUTHORITY_ANSWER] = "answer",       [AUTHORITY_READ] = "read",
+    [AUTHORITY_LOGS] = "logs",           [AUTHORITY_APPLY] = "apply",
+    [AUTHORITY_CHANGE] = "change",       [AUTHORITY_REGISTER] = "register",
+    [AUTHORITY_KEYS] = "keys",           [AUTHORITY_BACKUP] = "backup",
+    [AUTHORITY_HALT] = "halt",           [AUTHORITY_MEMBER] = "member",
+    [AUTHORITY_FORGET] = "forget",       [AUTHORITY_PUBLISH] = "publish",
+    [AUTHORITY_SUBSCRIBE] = "subscribe",
+};
+
+static void fill_sample(const struct wire_struct *type, uint8_t *v, int depth, struct arena *mem);
+
+/* A text is the name of its field, so that the dump shows which field names the object. */
+static void fill_value(const struct wire_field *f, void *p, int depth, struct arena *mem)
+{
+    if (f->type == WIRE_T_STR || f->type == WIRE_T_BYTES)
+        *(struct bytes *)p = bytes_of(f->name, strlen(f->name) < f->max ? strlen(f->name) : f->max);
+    else if (f->type == WIRE_T_STRUCT)
+        fill_sample(f->sub, p, depth - 1, mem);
+    else if (f->type == WIRE_T_ENUM)
+        wire_store(f, p, f->names->values[0].id);
+    else if (f->min > 0)
+        wire_store(f, p, (uint64_t)f->min);
+}
+
+/* Below `depth` levels of structs, only the required fields are set. */
+static void fill_sample(const struct wire_struct *type, uint8_t *v, int depth, struct arena *mem)
+{
+    for (const struct wire_field *f = type->fields; f && f < type->fields + type->fields_n; f++) {
+        void *p = v + f->offset;
+
+        if (f->optional || (depth <= 0 && !f->required))
+            continue;
+        if (f->list) {
+            p = *(void **)p = arena_alloc(mem, f->item_size);
+            *(uint32_t *)(v + f->offset_n) = 1;
+        }
+        fill_value(f, p, depth, mem);
+    }
+}
+
+static void print_needs(struct buf *out, struct node *node, const struct wire_kind_info *info,
+                        int depth)
+{
+    static struct authority_subject who;
+    struct turn t = world_begin(node);
+    struct needs n = {.control = node->control, .turn = &t, .who = &who};
+    struct envelope envelope = {.lane = info->lane, .kind = (uint16_t)info->kind};
+    uint8_t *request = arena_alloc(&n.mem, info->type->size);
+    struct buf payload = {0};
+    struct wire_error err;
+
+    rolebook_subject(&node->control->context.rolebook, bytes_str("tester"), NULL, 0, &who);
+    fill_sample(info->type, request, depth, &n.mem);
+    wire_encode(&payload, info->type, request);
+    struct incoming in = {.envelope = &envelope, .payload = buf_bytes(&payload)};
+    enum needs_result result = needs_find(&n, &in, &err);
+
+    assert_int_not_equal(result, NEEDS_UNREADABLE);
+    for (uint32_t i = 0; i < n.count; i++) {
+        buf_str(out, i ? ", " : "");
+        access_print_rule(out, &n.items[i]);
+    }
+    if (!n.count)
+        buf_str(out, "none");
+    if (result == NEEDS_UNTAUGHT &&
+        authority_sends(PRINCIPAL_KIND_CLIENT, authority_verb_of(info->kind)))
+        buf_str(out, " (or a client's key)");
+    buf_deinit(&payload);
+    arena_deinit(&n.mem);
+    world_finish(node, &t);
+}
+
+/* The sender is unauthenticated, so the message is refused before it reaches a handler. */
+static bool is_dispatched(struct node *node, const struct wire_kind_info *info)
+{
+    struct envelope envelope = {.lane = info->lane, .kind = (uint16_t)info->kind};
+    struct incoming in = {.who = {.kind = PRINCIPAL_KIND_NOBODY},
+                          .envelope = &envelope,
+                          .socket = SOCKET_BULK,
+                          .route = CLIENT_ROUTE};
+    struct turn t = world_begin(node);
+    bool dispatched = control_receive(node->control, &t, &in);
+
+    world_finish(node, &t);
+    return dispatched;
+}
+
+static void senders_and_permissions_match_the_golden_file(void **state)
+{
+    struct world *w = world_new(1);
+    struct buf out = {0};
+
+    (void)state;
+    world_run(w, KITH_SEC);
+    buf_str(&out, "# message: sender class, whether control dispatches it; "
+                  "permissions of a minimal request; of a full one\n");
+    for (const struct wire_kind_info *info = wire_kinds; info < wire_kinds + wire_kinds_n; info++) {
+        enum authority_verb verb = authority_verb_of(info->kind);
+
+        buf_printf(&out, "%s: %s%s", info->type->name, senders[verb],
+                   is_dispatched(&w->nodes[0], info) ? ", dispatched" : "");
+        if (authority_sends(PRINCIPAL_KIND_LOCAL, verb)) {
+            buf_str(&out, "; ");
+            print_needs(&out, &w->nodes[0], info, 0);
+            buf_str(&out, "; ");
+            print_needs(&out, &w->nodes[0], info, SAMPLE_DEPTH);
+        }
+        buf_byte(&out, '\n');
+    }
+    assert_golden("test/unit/core/control/access/required_permissions.txt", &out);
+    buf_deinit(&out);
+    world_free(w);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(senders_and_permissions_match_the_golden_file),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,877 @@
+#include "core/control/alerts/alerts.h"
+
+#include "core/control/alerts/alert_rows.h"
+#include "core/control/placement/place.h"
+#include "core/control/services/bus.h"
+#include "core/wire/gen/key.h"
+#include "world.h"
+
+#include "test.h"
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* As every daemon measures its host. */
+static void sample(struct world *w)
+{
+    for (unsigned k = 0; k < w->nodes_n; k++) {
+        if (!w->nodes[k].up)
+            continue;
+        struct turn t = world_begin(&w->nodes[k]);
+
+        control_sample(w->nodes[k].control, &t);
+        world_finish(&w->nodes[k], &t);
+    }
+}
+
+static void pass(struct world *w, kith_time for_us)
+{
+    for (kith_time until_us = w->now_us + for_us; w->now_us < until_us;) {
+        sample(w);
+        world_pass(w, KITH_SEC);
+    }
+}
+
+#define until(w, condition, for_us)                                                                \
+    do {                                                                                           \
+        kith_time until_us_ = (w)->now_us + (for_us);                                              \
+        while (!(condition) && (w)->now_us < until_us_)                                            \
+            pass(w, KITH_SEC);                                                                     \
+        if (!(condition))                                                                          \
+            world_complain(w, #condition);                                                         \
+        assert_true(condition);                                                                    \
+    } while (0)
+
+/* ---- what people say ---- */
+
+static void send_settings(struct world *w, struct alert_rules settings)
+{
+    struct buf payload = {0};
+
+    put_alert_rules_encode(&payload, &(struct put_alert_rules){.rules = settings});
+    world_request(w, 0, WIRE_PUT_ALERT_RULES, buf_bytes(&payload));
+    world_until(w, w->reply_kind, KITH_SEC);
+    buf_deinit(&payload);
+}
+
+static void send_rules(struct world *w, const struct alert_rule *rules, uint32_t n)
+{
+    struct alert_receiver to = {.name = bytes_str("people"), .mail = bytes_str("ops@example.org")};
+
+    send_settings(
+        w, (struct alert_rules){.rules = rules, .rules_n = n, .receivers = &to, .receivers_n = 1});
+}
+
+static void put_rules(struct world *w, const struct alert_rule *rules, uint32_t n)
+{
+    send_rules(w, rules, n);
+    assert_int_equal(w->reply_kind, WIRE_DONE);
+}
+
+static void mark(struct world *w, const struct mark_alert *request)
+{
+    struct buf payload = {0};
+
+    mark_alert_encode(&payload, request);
+    world_request(w, 0, WIRE_MARK_ALERT, buf_bytes(&payload));
+    world_until(w, w->reply_kind, KITH_SEC);
+    buf_deinit(&payload);
+}
+
+/* As this node lists them. */
+static uint32_t listed(struct world *w, unsigned node, bool all, struct alert_info *ret_first,
+                       struct arena *mem)
+{
+    struct get_alerts request = {.all = all};
+    struct buf payload = {0};
+    struct alert_list list;
+    struct wire_error err;
+
+    get_alerts_encode(&payload, &request);
+    world_request(w, node, WIRE_GET_ALERTS, buf_bytes(&payload));
+    world_until(w, w->reply_kind, KITH_SEC);
+    assert_int_equal(w->reply_kind, WIRE_ALERT_LIST);
+    assert_int_equal(alert_list_decode(&list, arena_bytes(mem, buf_bytes(&w->reply)), mem, &err),
+                     0);
+    if (list.alerts_n && ret_first)
+        *ret_first = list.alerts[0];
+    buf_deinit(&payload);
+    return list.alerts_n;
+}
+
+static uint32_t count(struct world *w, unsigned node)
+{
+    struct arena mem = {0};
+    uint32_t n = listed(w, node, /* all= */ false, NULL, &mem);
+
+    arena_deinit(&mem);
+    return n;
+}
+
+/* Lines of the log that begin so, whoever said it. */
+static unsigned said(struct world *w, const char *begin)
+{
+    unsigned n = 0;
+
+    for (const char *line = buf_cstr(&w->log); line && *line;) {
+        n += !strncmp(line, begin, strlen(begin));
+        line = strchr(line, '\n');
+        line += line != NULL;
+    }
+    return n;
+}
+
+/* ---- stories ---- */
+
+static void test_a_lost_host_is_told_of_once_and_so_is_its_return(void **state)
+{
+    (void)state;
+    struct world *w = world_new(4);
+    struct alert_info first;
+    struct arena mem = {0};
+
+    put_rules(w, NULL, 0);
+    pass(w, 20 * KITH_SEC);
+    assert_int_equal(count(w, 0), 0);
+    world_power_off(w, 3);
+    pass(w, 50 * KITH_SEC);
+    assert_int_equal(said(w, "message"), 0); /* not yet */
+    until(w, said(w, "alert host-gone d@"), 40 * KITH_SEC);
+    pass(w, 60 * KITH_SEC);
+    assert_int_equal(said(w, "message"), 1);
+    for (unsigned k = 0; k < 3; k++)
+        assert_int_equal(count(w, k), 1);
+    assert_int_equal(listed(w, 1, false, &first, &mem), 1);
+    assert_int_equal(first.severity, ALERT_SEVERITY_CRITICAL);
+    assert_non_null(strstr(arena_str(&mem, first.advice), "kith forget d"));
+    world_restart(w, 3);
+    until(w, said(w, "over host-gone d@"), 60 * KITH_SEC);
+    assert_int_equal(count(w, 0), 0);
+    assert_int_equal(listed(w, 0, /* all= */ true, NULL, &mem), 1);
+    pass(w, 60 * KITH_SEC);
+    assert_int_equal(said(w, "message"), 2);
+    arena_deinit(&mem);
+    world_free(w);
+}
+
+/* Their senders are different hosts, which record their deliveries in one row at the same moment. */
+static void test_each_of_several_receivers_is_notified_once(void **state)
+{
+    (void)state;
+    static const char *const names[] = {"r0", "r1", "r2", "r3", "r4", "r5", "r6", "r7"};
+    struct alert_receiver to[RECEIVERS_MAX];
+    struct world *w = world_new(5);
+
+    for (unsigned i = 0; i < RECEIVERS_MAX; i++)
+        to[i] = (struct alert_receiver){.name = bytes_str(names[i]),
+                                        .mail = bytes_str("ops@example.org")};
+    send_settings(w, (struct alert_rules){.receivers = to, .receivers_n = RECEIVERS_MAX});
+    pass(w, 20 * KITH_SEC);
+    world_power_off(w, 4);
+    pass(w, 3 * KITH_MIN);
+    assert_int_equal(said(w, "alert host-gone e@"), RECEIVERS_MAX);
+    world_restart(w, 4);
+    pass(w, 3 * KITH_MIN);
+    assert_int_equal(said(w, "over host-gone e@"), RECEIVERS_MAX);
+    world_free(w);
+}
+
+static void test_a_lost_majority_is_an_alert(void **state)
+{
+    (void)state;
+    struct world *w = world_new(3);
+
+    put_rules(w, NULL, 0);
+    world_power_off(w, 2);
+    pass(w, 2 * KITH_MIN);
+    assert_int_equal(said(w, "alert no-majority"), 0);
+    world_power_off(w, 1);
+    until(w, said(w, "alert no-majority a@"), 2 * KITH_MIN);
+    until(w, said(w, "alert host-gone b@"), 30 * KITH_SEC);
+    world_restart(w, 1);
+    until(w, said(w, "over no-majority a@"), 2 * KITH_MIN);
+    world_free(w);
+}
+
+static void test_who_cannot_reach_them_passes_the_turn(void **state)
+{
+    (void)state;
+    struct world *w = world_new(4);
+
+    put_rules(w, NULL, 0);
+    for (unsigned k = 0; k < 2; k++)
+        w->nodes[k].unheard = true;
+    world_power_off(w, 3);
+    until(w, said(w, "alert host-gone d@c"), 3 * KITH_MIN);
+    pass(w, 60 * KITH_SEC);
+    assert_int_equal(said(w, "message"), 1);
+    world_free(w);
+}
+
+static void set_unheard(struct world *w, bool unheard)
+{
+    for (unsigned k = 0; k < w->nodes_n; k++)
+        w->nodes[k].unheard = unheard;
+}
+
+static void test_a_failed_delivery_is_retried_within_seconds(void **state)
+{
+    (void)state;
+    struct world *w = world_new(3);
+
+    put_rules(w, NULL, 0);
+    set_unheard(w, true);
+    world_power_off(w, 2);
+    until(w, count(w, 0) == 1, 2 * KITH_MIN);
+    pass(w, 30 * KITH_SEC); /* both hosts have failed */
+    set_unheard(w, false);
+    until(w, said(w, "alert host-gone c@"), 25 * KITH_SEC);
+    world_free(w);
+}
+
+static void test_a_failing_receiver_is_an_alert_until_it_is_reached(void **state)
+{
+    (void)state;
+    struct world *w = world_new(3);
+    struct alert_info first;
+    struct arena mem = {0};
+
+    put_rules(w, NULL, 0);
+    set_unheard(w, true);
+    world_power_off(w, 2);
+    pass(w, 10 * KITH_MIN);
+    world_restart(w, 2);
+    until(w, count(w, 0) == 1, 2 * KITH_MIN);
+    assert_int_equal(listed(w, 0, false, &first, &mem), 1);
+    assert_non_null(
+        strstr(arena_str(&mem, first.text), "do not reach the receiver people: no route"));
+    set_unheard(w, false);
+    until(w, said(w, "message"), RECEIVERS_RETRY_MAX + 15 * KITH_SEC);
+    until(w, count(w, 0) == 0, KITH_MIN);
+    arena_deinit(&mem);
+    world_free(w);
+}
+
+static void test_alertmanager_gets_an_alert_until_it_resolves_even_if_silenced(void **state)
+{
+    (void)state;
+    struct world *w = world_new(3);
+    struct alert_receiver to = {.name = bytes_str("am"),
+                                .alertmanager = bytes_str("http://am:9093")};
+    struct buf payload = {0};
+
+    put_alert_rules_encode(
+        &payload, &(struct put_alert_rules){.rules = {.receivers = &to, .receivers_n = 1}});
+    world_request(w, 0, WIRE_PUT_ALERT_RULES, buf_bytes(&payload));
+    pass(w, KITH_MIN);
+    assert_int_equal(said(w, "message"), 0);
+    world_power_off(w, 2);
+    until(w, said(w, "alert host-gone c@") == 2, 2 * KITH_MIN);
+    mark(w, &(struct mark_alert){.silence = bytes_str("host-gone/*")});
+    pass(w, 10 * RECEIVERS_RESEND);
+    assert_in_range(said(w, "alert host-gone c@"), 10, 12);
+    world_restart(w, 2);
+    until(w, said(w, "over host-gone c@"), 2 * KITH_MIN);
+    unsigned messages = said(w, "message");
+
+    pass(w, 4 * RECEIVERS_RESEND);
+    assert_int_equal(said(w, "message"), messages);
+    buf_deinit(&payload);
+    world_free(w);
+}
+
+static void test_nobody_is_told_of_what_is_silent_or_looked_after(void **state)
+{
+    (void)state;
+    struct world *w = world_new(3);
+    struct alert_info first;
+    struct arena mem = {0};
+
+    put_rules(w, NULL, 0);
+    mark(w, &(struct mark_alert){.silence = bytes_str("host-gone/*"), .for_ms = 180000});
+    world_power_off(w, 2);
+    until(w, count(w, 0) == 1, 2 * KITH_MIN);
+    pass(w, 30 * KITH_SEC);
+    assert_int_equal(said(w, "message"), 0);
+    assert_int_equal(listed(w, 0, false, &first, &mem), 1);
+    assert_true(first.silenced_ms > 0 && !first.acked_by.len);
+    mark(w, &(struct mark_alert){.ack = bytes_of(first.id.data, 6), .by = bytes_str("Ada")});
+    assert_int_equal(w->reply_kind, WIRE_DONE);
+    pass(w, KITH_SEC);
+    assert_int_equal(listed(w, 1, false, &first, &mem), 1);
+    assert_true(bytes_equal_str(first.acked_by, "Ada"));
+    pass(w, 3 * KITH_MIN); /* the silence is over */
+    assert_int_equal(said(w, "message"), 0);
+    mark(w, &(struct mark_alert){.ack = bytes_str("0123456789abcdef")});
+    assert_true(world_refused(w, "kith alerts"));
+    arena_deinit(&mem);
+    world_free(w);
+}
+
+/* What the last request was answered with. */
+static struct done answered(struct world *w, struct arena *mem)
+{
+    struct wire_error err;
+    struct done done;
+
+    assert_int_equal(w->reply_kind, WIRE_DONE);
+    assert_int_equal(done_decode(&done, arena_bytes(mem, buf_bytes(&w->reply)), mem, &err), 0);
+    return done;
+}
+
+static void expect_warning(struct world *w, const char *silence, const char *warning)
+{
+    struct arena mem = {0};
+
+    mark(w, &(struct mark_alert){.silence = bytes_str(silence), .for_ms = 1000});
+    assert_string_equal(arena_str(&mem, answered(w, &mem).warning), warning);
+    arena_deinit(&mem);
+}
+
+static void test_a_name_that_there_is_not_is_told(void **state)
+{
+    (void)state;
+    struct world *w = world_new(2);
+    struct service_spec web = world_spec("web", 1, NULL);
+    struct arena mem = {0};
+
+    world_apply(w, 0, &web, 1);
+    pass(w, KITH_SEC);
+    expect_warning(w, "host-gone", "");
+    expect_warning(w, "host-gone/*", "");
+    expect_warning(w, "*/web", "");
+    expect_warning(w, "web/0", "");
+    expect_warning(w, "service-short/web", "");
+    expect_warning(w, "b", "");
+    expect_warning(w, "hostgone",
+                   "there is no rule, service or host hostgone: did you mean host-gone?");
+    expect_warning(w, "service-short/wbe", "there is no service or host wbe: did you mean web?");
+    expect_warning(w, "service-shrt/web",
+                   "there is no rule service-shrt: did you mean service-short?");
+    expect_warning(w, "elsewhere", "there is no rule, service or host elsewhere now");
+
+    const struct alert_rule rules[] = {
+        {.name = bytes_str("own"), .series = bytes_str("service/wbe/missing")},
+        {.name = bytes_str("all"), .series = bytes_str("service/*/missing")},
+        {.name = bytes_str("away"), .series = bytes_str("member/zebra/gone")},
+        {.name = bytes_str("memory-shrot"), .off = true},
+        {.name = bytes_str("disk-full"), .off = true},
+    };
+    put_rules(w, rules, 5);
+    assert_string_equal(
+        arena_str(&mem, answered(w, &mem).warning),
+        "own: there is no service wbe: did you mean web?; away: there is no host zebra now; "
+        "memory-shrot: there is no rule of this name to turn off: did you mean memory-short?");
+    arena_deinit(&mem);
+    world_free(w);
+}
+
+/* ---- who judges comes and goes ---- */
+
+/* Who does for the whole cluster: all but what is about one service or one host's own figures. */
+static unsigned judge_of_all(struct world *w)
+{
+    static const struct ulid cluster;
+
+    for (unsigned k = 0; k < w->nodes_n; k++) {
+        if (w->nodes[k].up && place_coordinates(&w->nodes[k].control->context.catalog, &cluster))
+            return k;
+    }
+    fail_msg("nobody judges");
+    return 0;
+}
+
+/* Since when there is one of this rule, as any node has it; 0: there is none that lasts. */
+static int64_t begun(struct world *w, const char *rule)
+{
+    struct arena mem = {0};
+    int64_t since_ms = 0;
+    unsigned k = 0;
+    uint32_t n;
+
+    while (!w->nodes[k].up)
+        k++;
+    const struct alert *rows = alert_rows(w->nodes[k].state, &mem, &n);
+
+    for (uint32_t i = 0; i < n; i++) {
+        if (bytes_equal_str(rows[i].row.rule, rule) && !rows[i].row.over_ms)
+            since_ms = rows[i].row.since_ms;
+    }
+    arena_deinit(&mem);
+    return since_ms;
+}
+
+static void test_an_alert_keeps_its_beginning_whoever_judges_it(void **state)
+{
+    (void)state;
+    struct world *w = world_new(5);
+    struct service_spec web = world_spec("web", 1, NULL);
+
+    put_rules(w, NULL, 0);
+    world_trait(w, "web", TRAIT_BROKEN);
+    world_apply(w, 0, &web, 1);
+    world_power_off(w, 4);
+    until(w, begun(w, "host-gone") && begun(w, "service-short"), 5 * KITH_MIN);
+    int64_t gone = begun(w, "host-gone"), is_short = begun(w, "service-short");
+
+    for (unsigned turn = 0; turn < 4; turn++) {
+        unsigned judge = judge_of_all(w);
+
+        world_kill(w, judge);
+        pass(w, 90 * KITH_SEC);
+        assert_int_equal(begun(w, "host-gone") != 0, true);
+        assert_int_equal(begun(w, "service-short"), is_short);
+        world_restart(w, judge);
+        pass(w, 90 * KITH_SEC);
+        assert_int_equal(begun(w, "host-gone"), gone);
+        assert_int_equal(begun(w, "service-short"), is_short);
+    }
+    assert_int_equal(said(w, "over service-short"), 0);
+    world_free(w);
+}
+
+static void end_isolation(struct world *w, unsigned node)
+{
+    for (unsigned k = 0; k < w->nodes_n; k++) {
+        if (k != node)
+            world_heal(w, node, k);
+    }
+    for (unsigned k = 0; k < w->nodes_n; k++)
+        world_revive(w, k);
+}
+
+/* For each host, and each moment in the hosts' passes. */
+static void test_what_an_isolated_host_could_not_send_is_dropped_when_it_returns(void **state)
+{
+    (void)state;
+    for (unsigned round = 0; round < 15; round++) {
+        struct world *w = world_new(3);
+        unsigned node = round % 3;
+
+        put_rules(w, NULL, 0);
+        pass(w, KITH_MIN);
+        w->nodes[node].unheard = true;
+        world_isolate(w, node);
+        pass(w, (90 + round) * KITH_SEC);
+        assert_int_equal(said(w, "alert host-gone"), 1);
+        w->nodes[node].unheard = false;
+        if (round % 2) /* the receiver is reached before the other hosts */
+            until(w, said(w, "alert no-majority"), 2 * KITH_MIN);
+        end_isolation(w, node);
+        pass(w, 15 * KITH_SEC);
+        assert_int_equal(begun(w, "host-gone"), 0);
+        pass(w, 2 * KITH_MIN);
+        assert_int_equal(said(w, "alert host-gone"), 1);
+        assert_int_equal(said(w, "alert no-majority"), said(w, "over no-majority"));
+        assert_int_equal(said(w, "over host-gone"), 1);
+        world_free(w);
+    }
+}
+
+static void test_a_minority_does_not_resolve_an_earlier_alert_about_a_service(void **state)
+{
+    (void)state;
+    struct world *w = world_new(3);
+    struct service_spec web = world_spec("web", 1, NULL);
+
+    put_rules(w, NULL, 0);
+    world_trait(w, "web", TRAIT_SICK);
+    world_apply(w, 0, &web, 1);
+    until(w, said(w, "alert service-short"), 5 * KITH_MIN);
+    unsigned node = world_running_on(w, 0, "web") ? 1 : 0;
+
+    for (unsigned k = 0; k < 3; k++) /* only the minority's notifications count */
+        w->nodes[k].unheard = k != node;
+    world_isolate(w, node);
+    world_trait(w, "web", 0);
+    until(w, world_healthy(w, node, "web"), 2 * KITH_MIN);
+    pass(w, 2 * KITH_MIN);
+    assert_int_equal(said(w, "over service-short"), 0);
+    set_unheard(w, false);
+    end_isolation(w, node);
+    until(w, said(w, "over service-short"), 2 * KITH_MIN);
+    world_free(w);
+}
+
+/* What a host measures first after a start may not say yet what an alert is about. */
+static void tell_filling(struct world *w, uint64_t value, kith_time for_us)
+{
+    struct metric_value one = {
+        .series = bytes_str("host/disk_full_in"), .value = value, .unit = FIGURE_UNIT_MS};
+
+    for (kith_time at_us = 0; at_us < for_us; at_us += 10 * KITH_SEC) {
+        struct turn t = world_begin(&w->nodes[0]);
+
+        control_measure(w->nodes[0].control, &t,
+                        &(struct event_measure){.figures = &one, .figures_n = value ? 1 : 0});
+        world_finish(&w->nodes[0], &t);
+        pass(w, 10 * KITH_SEC);
+    }
+}
+
+static void test_an_own_alert_outlasts_a_restart_of_its_host(void **state)
+{
+    (void)state;
+    struct world *w = world_new(2);
+    const struct alert_rule rule = {.name = bytes_str("filling"),
+                                    .series = bytes_str("host/disk_full_in"),
+                                    .value = 1000000,
+                                    .unit = FIGURE_UNIT_MS,
+                                    .below = true,
+                                    .for_ms = 60000};
+
+    put_rules(w, &rule, 1);
+    tell_filling(w, 1000, 2 * KITH_MIN);
+    int64_t since_ms = begun(w, "filling");
+
+    assert_true(since_ms != 0);
+    world_restart(w, 0);
+    tell_filling(w, /* value= */ 0, 20 * KITH_SEC);
+    tell_filling(w, METRIC_UNKNOWN, 5 * KITH_MIN);
+    assert_int_equal(begun(w, "filling"), since_ms);
+    tell_filling(w, 1000, 2 * KITH_MIN);
+    assert_int_equal(begun(w, "filling"), since_ms);
+    tell_filling(w, 2000000, 20 * KITH_SEC);
+    assert_int_equal(begun(w, "filling"), 0);
+    world_free(w);
+}
+
+/* ---- a flood, and a cut ---- */
+
+#define FLOOD 1250u /* of each of eight hosts: 10,000 */
+
+static const struct alert_rule flood_rule = {.name = {(const uint8_t *)"flood", 5},
+                                             .series = {(const uint8_t *)"instance/*/*/cpu", 16},
+                                             .value = 1};
+
+/* As the history of each host would, every ten seconds. */
+static void measure(struct world *w, uint64_t value)
+{
+    struct metric_value *figures = calloc(FLOOD, sizeof(*figures));
+    char(*names)[32] = calloc(FLOOD, sizeof(*names));
+
+    for (unsigned i = 0; i < FLOOD; i++) {
+        snprintf(names[i], sizeof(names[i]), "instance/web/%u/cpu", i);
+        figures[i] = (struct metric_value){.series = bytes_str(names[i]), .value = value};
+    }
+    for (unsigned k = 0; k < w->nodes_n; k++) {
+        struct turn t = world_begin(&w->nodes[k]);
+
+        control_measure(w->nodes[k].control, &t,
+                        &(struct event_measure){.figures = figures, .figures_n = FLOOD});
+        world_finish(&w->nodes[k], &t);
+    }
+    free(figures);
+    free(names);
+}
+
+static void pass_measured(struct world *w, kith_time for_us, uint64_t value)
+{
+    for (kith_time at_us = 0; at_us < for_us; at_us += 10 * KITH_SEC) {
+        measure(w, value);
+        pass(w, 10 * KITH_SEC);
+    }
+}
+
+/* Alerts that last as this node holds them, and what is counted beside them. */
+static uint32_t kept(struct world *w, unsigned node, uint32_t *ret_more)
+{
+    struct arena mem = {0};
+    uint32_t n, lasting = 0;
+    const struct alert *rows = alert_rows(w->nodes[node].state, &mem, &n);
+
+    for (uint32_t i = 0; i < n; i++)
+        lasting += !rows[i].row.over_ms;
+    *ret_more = alert_rows_more(w->nodes[node].state, &mem);
+    arena_deinit(&mem);
+    return lasting;
+}
+
+static void test_of_ten_thousand_in_a_cut_cluster_a_thousand_are_kept_and_told_once(void **state)
+{
+    (void)state;
+    struct world *w = world_new(8);
+    uint32_t more;
+
+    put_rules(w, &flood_rule, 1);
+    mark(w, &(struct mark_alert){.silence = bytes_str("host-gone")});
+    pass(w, 10 * KITH_SEC);
+    world_split(w, 4);
+    pass_measured(w, 2 * KITH_MIN, 5);
+    for (unsigned k = 0; k < 8; k += 4) {
+        assert_in_range(kept(w, k, &more), ALERTS_MAX - 8, ALERTS_MAX);
+        assert_true(more >= FLOOD * 4 - ALERTS_MAX);
+    }
+    unsigned told = said(w, "alert flood");
+
+    assert_in_range(told, 2 * (ALERTS_MAX - 8), 2 * ALERTS_MAX + 8); /* each side once */
+    for (unsigned a = 0; a < 4; a++) {
+        for (unsigned b = 4; b < 8; b++)
+            world_heal(w, a, b);
+    }
+    for (unsigned k = 0; k < 8; k++)
+        world_revive(w, k);
+    pass_measured(w, 2 * KITH_MIN, 5);
+    assert_true(world_agree(w));
+    assert_in_range(kept(w, 0, &more), ALERTS_MAX - 8, ALERTS_MAX);
+    assert_int_equal(kept(w, 0, &more) + more, 8 * FLOOD);
+    assert_in_range(said(w, "alert flood"), told, told + 16); /* nothing again */
+    pass_measured(w, KITH_MIN, 0);
+    assert_int_equal(kept(w, 0, &more), 0);
+    assert_int_equal(more, 0);
+    world_free(w);
+}
+
+/* What the one that steers HAProxy on a host says of it. */
+static void say_of_mesh(struct world *w, unsigned node, struct mesh_status status)
+{
+    struct turn t = world_begin(&w->nodes[node]);
+    struct buf said = {0};
+
+    mesh_status_encode(&said, &status);
+    control_mesh(w->nodes[node].control, &t, buf_bytes(&said));
+    world_finish(&w->nodes[node], &t);
+    buf_deinit(&said);
+}
+
+static void test_a_mesh_that_does_not_work_is_told(void **state)
+{
+    (void)state;
+    struct world *w = world_new(3);
+    struct alert_info first;
+    struct arena mem = {0};
+
+    say_of_mesh(w, 1, (struct mesh_status){.problem = bytes_str("HAProxy did not start")});
+    pass(w, 20 * KITH_SEC);
+    assert_int_equal(count(w, 0), 0);
+    until(w, count(w, 0) == 1, 30 * KITH_SEC);
+    listed(w, 2, /* all= */ false, &first, &mem);
+    assert_true(bytes_equal_str(first.rule, "mesh-out"));
+    say_of_mesh(w, 1, (struct mesh_status){0});
+    until(w, count(w, 0) == 0, 20 * KITH_SEC);
+    say_of_mesh(w, 1, (struct mesh_status){.certificates = bytes_str("/c.pem has no certificate")});
+    until(w, count(w, 0) == 1, 50 * KITH_SEC);
+    listed(w, 2, /* all= */ false, &first, &mem);
+    assert_true(bytes_equal_str(first.rule, "ingress-certificate"));
+    say_of_mesh(w, 1, (struct mesh_status){0});
+    until(w, count(w, 0) == 0, 20 * KITH_SEC);
+    arena_deinit(&mem);
+    world_free(w);
+}
+
+static void change_key(struct world *w, enum key_op_kind kind, const char *key)
+{
+    struct key_op op = {.kind = kind, .key = bytes_str(key)};
+    struct buf payload = {0};
+
+    change_keys_encode(&payload, &(struct change_keys){.ops = &op, .ops_n = 1});
+    world_request(w, 0, WIRE_CHANGE_KEYS, buf_bytes(&payload));
+    buf_deinit(&payload);
+}
+
+static void test_a_growth_of_the_bus_that_does_not_end_is_told(void **state)
+{
+    (void)state;
+    struct service_spec bus = world_spec(BUS_SERVICE, 1, NULL);
+    struct world *w = world_new(3);
+    struct alert_info first;
+    struct arena mem = {0};
+
+    world_apply(w, 0, &bus, 1);
+    change_key(w, KEY_OP_KIND_SET, BUS_GROWING_KEY);
+    pass(w, KITH_MIN);
+    assert_int_equal(count(w, 0), 0); /* it takes its time */
+    until(w, count(w, 0) == 1, 2 * KITH_MIN);
+    listed(w, 2, /* all= */ false, &first, &mem);
+    assert_true(bytes_equal_str(first.rule, "bus-growing"));
+    change_key(w, KEY_OP_KIND_DELETE, BUS_GROWING_KEY);
+    until(w, count(w, 0) == 0, 20 * KITH_SEC);
+    arena_deinit(&mem);
+    world_free(w);
+}
+
+/* Until somebody applies the service with another `traffic:`, or none. */
+static unsigned server_host(struct world *w, uint32_t slot)
+{
+    const struct instance *i;
+
+    INSTANCES_FOREACH (i, service_instances(world_service(w, 0, BUS_SERVICE))) {
+        if (slot-- == 0)
+            break;
+    }
+    unsigned k = 0;
+
+    while (!ulid_equal(&w->nodes[k].control->context.self, instance_node(i)))
+        k++;
+    return k;
+}
+
+/* The hosts of the other servers have the opposite: they are far behind. */
+static void tell_waiting(struct world *w, unsigned host, uint64_t value, kith_time for_us)
+{
+    for (kith_time at_us = 0; at_us < for_us; at_us += 10 * KITH_SEC) {
+        for (unsigned k = 0; k < w->nodes_n; k++) {
+            struct metric_value one = {.series = bytes_str("queue/mail/waiting"),
+                                       .value = k == host ? value : 9000 - value};
+
+            if (!w->nodes[k].up)
+                continue;
+            struct turn t = world_begin(&w->nodes[k]);
+
+            control_measure(w->nodes[k].control, &t,
+                            &(struct event_measure){.figures = &one, .figures_n = 1});
+            world_finish(&w->nodes[k], &t);
+        }
+        pass(w, 10 * KITH_SEC);
+    }
+}
+
+static void test_a_queue_is_judged_by_one_server_and_then_by_the_next(void **state)
+{
+    (void)state;
+    const struct alert_rule rule = {
+        .name = bytes_str("grows"), .series = bytes_str("queue/*/waiting"), .value = 5000};
+    struct service_spec bus = world_spec(BUS_SERVICE, 3, NULL);
+    struct world *w = world_new(3);
+
+    bus.apart = true;
+    world_apply(w, 0, &bus, 1);
+    put_rules(w, &rule, 1);
+    until(w, world_healthy(w, 0, BUS_SERVICE) == 3, KITH_MIN);
+    unsigned first = server_host(w, 0), second = server_host(w, 1);
+
+    tell_waiting(w, first, 0, KITH_MIN);
+    assert_int_equal(begun(w, "grows"), 0);
+    tell_waiting(w, first, 9000, KITH_MIN);
+    int64_t since_ms = begun(w, "grows");
+
+    assert_true(since_ms != 0);
+    world_kill(w, first);
+    tell_waiting(w, second, 9000, 2 * KITH_MIN);
+    assert_int_equal(begun(w, "grows"), since_ms);
+    tell_waiting(w, second, 0, 20 * KITH_SEC);
+    assert_int_equal(begun(w, "grows"), 0);
+    world_free(w);
+}
+
+static void test_a_trial_that_was_withdrawn_is_told(void **state)
+{
+    (void)state;
+    struct mesh_share share = {.tag = bytes_str("v2"), .ppm = 100000};
+    struct mesh_info info = {.service = bytes_str("api"),
+                             .withdrawn_trials = 1,
+                             .withdrawn = bytes_str("v2: 100 % errors")};
+    struct service_spec api = world_spec("api", 0, NULL);
+    struct world *w = world_new(3);
+    struct alert_info first;
+    struct arena mem = {0};
+
+    api.mesh = (struct mesh_spec){.kind = MESH_KIND_HTTP, .traffic = &share, .traffic_n = 1};
+    world_apply(w, 0, &api, 1);
+    assert_true(world_done(w));
+    pass(w, 10 * KITH_SEC);
+    assert_int_equal(count(w, 0), 0);
+    say_of_mesh(w, 1, (struct mesh_status){.services = &info, .services_n = 1});
+    until(w, count(w, 0) == 1, 20 * KITH_SEC);
+    listed(w, 2, /* all= */ false, &first, &mem);
+    assert_true(bytes_equal_str(first.rule, "trial-withdrawn"));
+    say_of_mesh(w, 1, (struct mesh_status){0});
+    api.mesh.traffic_n = 0;
+    world_apply(w, 0, &api, 1);
+    assert_true(world_done(w));
+    until(w, count(w, 0) == 0, 20 * KITH_SEC);
+    arena_deinit(&mem);
+    world_free(w);
+}
+
+static void put_role(struct world *w, const char *name, struct access_object on)
+{
+    struct access_rule rule = {ACCESS_RIGHT_RUN, on};
+    struct role_row role = {.name = bytes_str(name), .rules = &rule, .rules_n = 1};
+    struct buf value = {0};
+
+    role_row_encode(&value, &role);
+    for (unsigned k = 0; k < w->nodes_n; k++)
+        rolebook_take(&w->nodes[k].control->context.rolebook, TABLE_ID_ROLE, role.name,
+                      buf_bytes(&value));
+    buf_deinit(&value);
+}
+
+static void test_a_team_on_the_shared_user_is_an_alert(void **state)
+{
+    (void)state;
+    struct service_spec specs[] = {world_spec("team", 0, NULL), world_spec("admins", 0, NULL)};
+    struct world *w = world_new(3);
+    struct alert_info first;
+    struct arena mem = {0};
+
+    world_apply(w, 0, specs, 2);
+    put_role(w, "deployer", authority_all(OBJECT_KIND_SERVICE));
+    pass(w, 20 * KITH_SEC);
+    assert_int_equal(count(w, 0), 0);
+    put_role(w, "team", authority_one(OBJECT_KIND_SERVICE, specs[0].name));
+    pass(w, 20 * KITH_SEC);
+    assert_int_equal(listed(w, 2, /* all= */ false, &first, &mem), 1);
+    assert_true(bytes_equal_str(first.rule, "shared-user") &&
+                bytes_equal_str(first.subject, "team"));
+    specs[0].user = bytes_str("auto");
+    world_apply(w, 0, specs, 1);
+    until(w, count(w, 0) == 0, 20 * KITH_SEC);
+    arena_deinit(&mem);
+    world_free(w);
+}
+
+static void test_two_rules_with_one_name_are_refused(void **state)
+{
+    (void)state;
+    struct world *w = world_new(1);
+    struct alert_rule rules[] = {
+        {.name = bytes_str("b")}, {.name = bytes_str("a")}, {.name = bytes_str("b")}};
+
+    put_rules(w, rules, 2);
+    send_rules(w, rules, 3);
+    assert_int_equal(w->reply_kind, WIRE_FAILED);
+    assert_non_null(strstr(buf_cstr(&w->reply), "two rules have the same name"));
+    world_free(w);
+}
+
+static void test_an_id_consists_of_hexadecimal_digits(void **state)
+{
+    uint64_t id = 0;
+
+    (void)state;
+    assert_true(alert_id_read(bytes_str("0aF9"), &id));
+    assert_int_equal(id, 0x0af9);
+    assert_false(alert_id_read(bytes_str("g"), &id));
+    assert_false(
+        alert_id_read(bytes_str("\x11"), &id)); /* it differs from '1' only in the bit of case */
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_lost_host_is_told_of_once_and_so_is_its_return),
+        cmocka_unit_test(test_each_of_several_receivers_is_notified_once),
+        cmocka_unit_test(test_a_lost_majority_is_an_alert),
+        cmocka_unit_test(test_two_rules_with_one_name_are_refused),
+        cmocka_unit_test(test_who_cannot_reach_them_passes_the_turn),
+        cmocka_unit_test(test_a_failed_delivery_is_retried_within_seconds),
+        cmocka_unit_test(test_a_failing_receiver_is_an_alert_until_it_is_reached),
+        cmocka_unit_test(test_alertmanager_gets_an_alert_until_it_resolves_even_if_silenced),
+        cmocka_unit_test(test_nobody_is_told_of_what_is_silent_or_looked_after),
+        cmocka_unit_test(test_a_name_that_there_is_not_is_told),
+        cmocka_unit_test(test_a_mesh_that_does_not_work_is_told),
+        cmocka_unit_test(test_a_growth_of_the_bus_that_does_not_end_is_told),
+        cmocka_unit_test(test_a_queue_is_judged_by_one_server_and_then_by_the_next),
+        cmocka_unit_test(test_a_team_on_the_shared_user_is_an_alert),
+        cmocka_unit_test(test_a_trial_that_was_withdrawn_is_told),
+        cmocka_unit_test(test_an_alert_keeps_its_beginning_whoever_judges_it),
+        cmocka_unit_test(test_what_an_isolated_host_could_not_send_is_dropped_when_it_returns),
+        cmocka_unit_test(test_a_minority_does_not_resolve_an_earlier_alert_about_a_service),
+        cmocka_unit_test(test_an_own_alert_outlasts_a_restart_of_its_host),
+        cmocka_unit_test(test_of_ten_thousand_in_a_cut_cluster_a_thousand_are_kept_and_told_once),
+        cmocka_unit_test(test_an_id_consists_of_hexadecimal_digits),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

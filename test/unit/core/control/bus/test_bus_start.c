@@ -1,0 +1,185 @@
+#include "core/control/bus/bus_service.h"
+#include "core/control/bus/bus_start.h"
+#include "core/control/services/bus.h"
+
+#include "world.h"
+
+#include "test.h"
+
+static void start(struct world *w, unsigned hosts)
+{
+    for (unsigned k = 0; k < hosts; k++) {
+        w->nodes[k].carries = true;
+        world_crash(w, k);
+        world_run(w, KITH_SEC);
+        world_restart(w, k);
+        world_run(w, 5 * KITH_SEC);
+    }
+}
+
+static void pass(struct world *w, int seconds)
+{
+    for (int s = 0; s < seconds; s++) {
+        world_pass(w, KITH_SEC);
+        for (unsigned k = 0; k < w->nodes_n; k++) {
+            if (!w->nodes[k].up)
+                continue;
+            struct turn t = world_begin(&w->nodes[k]);
+
+            control_sample(w->nodes[k].control, &t);
+            world_finish(&w->nodes[k], &t);
+        }
+    }
+}
+
+static uint32_t servers(struct world *w)
+{
+    const struct service *s =
+        catalog_find(&w->nodes[0].control->context.catalog, bytes_str(BUS_SERVICE));
+
+    return s ? s->count.count : 0;
+}
+
+static void test_it_has_three_servers_or_one(void **state)
+{
+    static const unsigned hosts[] = {0, 1, 2, 3, 4}, expected[] = {0, 1, 1, 3, 3};
+
+    (void)state;
+    for (unsigned k = 0; k < 5; k++) {
+        struct world *w = world_new(4);
+
+        start(w, hosts[k]);
+        pass(w, 3);
+        assert_int_equal(servers(w), 0); /* others may be about to come */
+        pass(w, 12);
+        assert_int_equal(servers(w), expected[k]);
+        assert_int_equal(world_healthy(w, 0, BUS_SERVICE), expected[k]);
+        world_free(w);
+    }
+}
+
+/* It may have been changed by a person, who knows better. */
+static void test_what_is_there_is_let_be(void **state)
+{
+    struct service_spec own = world_spec(BUS_SERVICE, 1, NULL);
+
+    (void)state;
+    struct world *w = world_new(3);
+
+    world_apply(w, 0, &own, 1);
+    start(w, 3);
+    pass(w, 20);
+    assert_int_equal(servers(w), 1);
+    world_free(w);
+}
+
+static uint32_t ports(struct world *w)
+{
+    const struct catalog *c = &w->nodes[0].control->context.catalog;
+
+    return service_spec(c, catalog_find(c, bytes_str(BUS_SERVICE)))->ports_n;
+}
+
+/* MQTT and WebSocket are closed until a host asks for them, and again when none does any more. */
+static void test_doors_open_when_a_host_asks(void **state)
+{
+    (void)state;
+    struct world *w = world_new(3);
+
+    start(w, 1);
+    pass(w, 15);
+    assert_int_equal(ports(w), 3);
+    w->nodes[0].doors = "mqtt,websocket,later";
+    start(w, 1);
+    pass(w, 30);
+    assert_int_equal(ports(w), 5);
+    assert_int_equal(world_healthy(w, 0, BUS_SERVICE), 1);
+    w->nodes[0].doors = "websocket";
+    start(w, 1);
+    pass(w, 30);
+    assert_int_equal(ports(w), 4);
+    w->nodes[0].doors = NULL;
+    start(w, 1);
+    pass(w, 30);
+    assert_int_equal(ports(w), 3);
+    world_free(w);
+}
+
+/* Another host's wish holds while that is down. */
+static void test_a_lost_host_closes_no_door(void **state)
+{
+    (void)state;
+    struct world *w = world_new(3);
+
+    w->nodes[1].doors = "mqtt";
+    start(w, 3);
+    pass(w, 15);
+    assert_int_equal(ports(w), 4);
+    world_crash(w, 1);
+    pass(w, 60);
+    assert_int_equal(ports(w), 4);
+    world_free(w);
+}
+
+static void test_it_waits_for_all_hosts_to_know_it(void **state)
+{
+    (void)state;
+    struct world *w = world_new(2);
+
+    w->nodes[1].older = FEATURE_LEVEL - FEATURE_BUS + 1;
+    world_crash(w, 1);
+    world_restart(w, 1);
+    start(w, 1);
+    pass(w, 30);
+    assert_int_equal(servers(w), 0);
+    assert_int_equal(w->nodes[0].control->context.counts.commands_rejected, 0);
+    w->nodes[1].older = 0;
+    world_crash(w, 1);
+    world_restart(w, 1);
+    pass(w, 30);
+    assert_int_equal(servers(w), 1);
+    world_free(w);
+}
+
+/* One that began as a single server would acknowledge messages that the group never has. */
+static void test_new_servers_begin_as_three(void **state)
+{
+    (void)state;
+    struct world *w = world_new(3);
+    struct service_spec three;
+
+    start(w, 1);
+    pass(w, 30);
+    start(w, 3);
+    pass(w, 30);
+    assert_int_equal(servers(w), 1);
+    world_trait(w, BUS_SERVICE,
+                TRAIT_MUTE); /* none gets well, so the first slot would try it alone */
+    bus_service_fill(&three, BUS_SERVERS, /* doors= */ 0);
+    world_apply(w, 0, &three, 1);
+    pass(w, 5);
+    const struct service *s = world_service(w, 0, BUS_SERVICE);
+    const struct instance *i;
+
+    assert_int_equal(world_running(w, BUS_SERVICE), 3);
+    INSTANCES_FOREACH (i, service_instances(s)) {
+        struct slot slot = instance_slot(i);
+
+        assert_true(slot_number(&slot) == 0 || ulid_equal(instance_spec(i), &s->row.spec));
+    }
+    world_free(w);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_it_has_three_servers_or_one),
+        cmocka_unit_test(test_what_is_there_is_let_be),
+        cmocka_unit_test(test_doors_open_when_a_host_asks),
+        cmocka_unit_test(test_a_lost_host_closes_no_door),
+        cmocka_unit_test(test_it_waits_for_all_hosts_to_know_it),
+        cmocka_unit_test(test_new_servers_begin_as_three),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

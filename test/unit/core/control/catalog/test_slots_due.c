@@ -1,0 +1,83 @@
+#include "core/control/catalog/slots_due.h"
+
+#include "test.h"
+
+static uint32_t take_all(struct slots_due *d, bool waiting_too, uint32_t *ret_first)
+{
+    uint32_t n = 0, k = 0;
+
+    while (slots_due_take(d, k, waiting_too, &k)) {
+        if (n++ == 0)
+            *ret_first = k;
+        k++;
+    }
+    return n;
+}
+
+static void all_are_due_at_first(void **state)
+{
+    (void)state;
+    for (uint32_t n = 0; n < 200; n += 7) {
+        struct slots_due *d = slots_due_new();
+        uint32_t first = 0;
+
+        slots_due_count(d, n);
+        assert_int_equal(take_all(d, /* waiting_too= */ true, &first), n);
+        assert_int_equal(first, 0);
+        assert_false(slots_due_any_waits(d));
+        slots_due_free(d);
+    }
+}
+
+static void only_what_changed_is_due_again(void **state)
+{
+    (void)state;
+    struct slots_due *d = slots_due_new();
+    struct slot changed = slot_ordinal(130), beyond = slot_ordinal(1000);
+    uint32_t first = 0;
+
+    slots_due_count(d, 1000);
+    (void)take_all(d, /* waiting_too= */ true, &first);
+    d->beyond = false;
+    slots_due_row(d, &changed);
+    slots_due_row(d, &beyond); /* an instance of a slot that nobody wants */
+    slots_due_wait(d, 64);
+    assert_int_equal(take_all(d, /* waiting_too= */ false, &first), 1);
+    assert_int_equal(first, 130);
+    assert_false(d->beyond);
+    slots_due_placed(d, &beyond);
+    assert_true(d->beyond);
+    assert_true(slots_due_any_waits(d));
+    assert_int_equal(take_all(d, /* waiting_too= */ true, &first), 1);
+    assert_int_equal(first, 64);
+    slots_due_free(d);
+}
+
+static void another_count_has_all_looked_at(void **state)
+{
+    (void)state;
+    struct slots_due *d = slots_due_new();
+    uint32_t first = 0;
+
+    slots_due_count(d, 10);
+    (void)take_all(d, /* waiting_too= */ true, &first);
+    slots_due_count(d, 10);
+    assert_int_equal(take_all(d, /* waiting_too= */ true, &first), 0);
+    slots_due_count(d, 12);
+    assert_int_equal(take_all(d, /* waiting_too= */ true, &first), 12);
+    slots_due_all(d, /* at_once= */ true);
+    slots_due_count(d, 12);
+    assert_int_equal(take_all(d, /* waiting_too= */ true, &first), 12);
+    slots_due_all(NULL, /* at_once= */ true); /* of a service that others place */
+    slots_due_free(d);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(all_are_due_at_first),
+        cmocka_unit_test(only_what_changed_is_due_again),
+        cmocka_unit_test(another_count_has_all_looked_at),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,149 @@
+#include "core/control/commands/deploy.h"
+
+#include "lib/base/name_syntax.h"
+#include "world.h"
+
+#include <string.h>
+
+#include "test.h"
+
+#define SOON (20 * KITH_SEC)
+
+/* This world has no admissions to seal keys by, so its hosts share one key, as with --insecure. */
+static struct world *world_with_keys(unsigned hosts)
+{
+    struct world *w = world_new(hosts);
+
+    for (unsigned k = 1; k < hosts; k++)
+        w->nodes[k].control->context.own_key = w->nodes[0].control->context.own_key;
+    return w;
+}
+
+static struct service_spec member(struct world *w, const char *stack, const char *name)
+{
+    struct service_spec spec = world_mode(name, 1, "one");
+
+    spec.stack = (struct stack_member){.name = bytes_str(stack), .service = bytes_str(name)};
+    spec.name = stack_full_name(&w->kept, spec.stack.name, spec.stack.service);
+    return spec;
+}
+
+static void deploy(struct world *w, unsigned node, struct service_spec spec, const char *password)
+{
+    struct bundle_entry variable = {bytes_str("PASSWORD"), bytes_str(password)};
+    struct bundle bundle = {.env = &variable, .env_n = 1};
+    struct deployment deployment = {.stack = spec.stack.name, .bundles = &bundle, .bundles_n = 1};
+    struct buf payload = {0};
+
+    apply_encode(&payload,
+                 &(struct apply){.specs = &spec, .specs_n = 1, .deployment = &deployment});
+    world_request(w, node, WIRE_APPLY, buf_bytes(&payload));
+    buf_deinit(&payload);
+}
+
+static struct service_spec stored(struct world *w, unsigned node, const char *name)
+{
+    struct service_spec copy;
+
+    wire_copy(&w->kept, &service_spec_struct, &copy,
+              service_spec(&w->nodes[node].control->context.catalog, world_service(w, node, name)));
+    return copy;
+}
+
+/* NULL: that host cannot open the bundle. */
+static const char *password_of(struct world *w, unsigned node, struct service_spec spec)
+{
+    struct bundle bundle;
+
+    if (bundles_open(&bundle, &w->nodes[node].control->context, w->nodes[node].state, &spec,
+                     &w->kept))
+        return NULL;
+    return arena_str(&w->kept, bundle.env[0].value);
+}
+
+static void no_row_has_the_password_and_every_host_opens_it(void **state)
+{
+    struct world *w = world_with_keys(3);
+
+    (void)state;
+    deploy(w, 0, member(w, "shop", "db"), "hunter2");
+    world_until(w, world_healthy(w, 2, "shop-db") == 1, SOON);
+    assert_string_equal(password_of(w, 2, stored(w, 2, "shop-db")), "hunter2");
+    for (size_t k = 0; k < w->pushed_n; k++)
+        assert_null(memmem(w->pushed[k].data, w->pushed[k].len, "hunter2", 7));
+
+    struct ulid version = world_service(w, 1, "shop-db")->row.spec;
+
+    deploy(w, 1, member(w, "shop", "db"), "hunter2");
+    assert_true(world_done(w));
+    assert_true(ulid_equal(&version, &world_service(w, 1, "shop-db")->row.spec));
+    world_free(w);
+}
+
+static void a_bundle_opens_only_in_its_stack(void **state)
+{
+    struct world *w = world_new(1);
+
+    (void)state;
+    deploy(w, 0, member(w, "shop", "db"), "hunter2");
+    struct service_spec copy = member(w, "other", "db");
+
+    copy.sealed = stored(w, 0, "shop-db").sealed;
+    assert_null(password_of(w, 0, copy));
+    world_free(w);
+}
+
+static void both_sides_of_a_partition_may_create_the_stack(void **state)
+{
+    struct world *w = world_with_keys(2);
+
+    (void)state;
+    world_split(w, 1);
+    deploy(w, 0, member(w, "shop", "db"), "left");
+    deploy(w, 1, member(w, "shop", "web"), "right");
+    world_pass(w, SOON);
+    struct service_spec db = stored(w, 0, "shop-db"), web = stored(w, 1, "shop-web");
+
+    world_heal(w, 0, 1);
+    world_pass(w, SOON);
+    assert_string_equal(password_of(w, 1, db), "left");
+    assert_string_equal(password_of(w, 0, web), "right");
+    deploy(w, 0, member(w, "shop", "db"), "new");
+    deploy(w, 0, member(w, "shop", "web"), "new");
+    assert_true(bytes_equal(stored(w, 0, "shop-db").folder, db.folder));
+    assert_true(bytes_equal(stored(w, 0, "shop-web").folder, web.folder));
+    world_free(w);
+}
+
+static void names_and_data_stay_with_their_owner(void **state)
+{
+    struct world *w = world_new(1);
+    struct service_spec plain = world_mode("shop-db", 1, "one");
+
+    (void)state;
+    world_apply(w, 0, &plain, 1);
+    deploy(w, 0, member(w, "shop", "db"), "");
+    assert_true(world_refused(w, "a service outside the stack has this name"));
+    assert_false(stack_owner(w->nodes[0].state, STACK_ITSELF, bytes_str("shop"), &w->kept).len);
+    world_change(w, 0, COMMAND_KIND_RM, "shop-db", 0, /* cascade= */ false);
+    world_pass(w, SOON);
+    deploy(w, 0, member(w, "shop", "db"), "");
+    assert_true(world_done(w));
+    struct service_spec db = stored(w, 0, "shop-db");
+
+    assert_false(bytes_equal_str(spec_data_dir(&db), "shop-db"));
+    world_apply(w, 0, &plain, 1);
+    assert_true(world_refused(w, "belongs to the stack shop"));
+    world_free(w);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(no_row_has_the_password_and_every_host_opens_it),
+        cmocka_unit_test(a_bundle_opens_only_in_its_stack),
+        cmocka_unit_test(both_sides_of_a_partition_may_create_the_stack),
+        cmocka_unit_test(names_and_data_stay_with_their_owner),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

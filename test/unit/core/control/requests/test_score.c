@@ -1,0 +1,100 @@
+#include "core/control/requests/score.h"
+
+#include "world.h"
+
+#include <string.h>
+
+#include "test.h"
+
+static const struct health_report *health(struct world *w, const char *of)
+{
+    const struct health_report *r =
+        world_question(w, 0, WIRE_GET_HEALTH, &(struct get_health){.of = bytes_str(of)});
+    uint32_t points = 0, most = 0;
+
+    for (uint32_t k = 0; r && k < r->parts_n; k++) {
+        points += r->parts[k].points;
+        most += r->parts[k].most;
+        assert_true(r->parts[k].why.len > 0);
+    }
+    assert_true(!r || r->state == HEALTH_STATE_IDLE || (points == r->score && most == 100));
+    return r;
+}
+
+static struct world *shop(void)
+{
+    struct world *w = world_new(3);
+    struct service_spec specs[] = {world_edges(w, "db", 1, ""), world_edges(w, "cache", 1, ""),
+                                   world_edges(w, "api", 3, "db cache?")};
+
+    world_apply(w, 0, specs, 3);
+    world_pass(w, 10 * KITH_SEC);
+    return w;
+}
+
+static void test_a_score_is_the_sum_of_its_parts(void **state)
+{
+    struct world *w = shop();
+
+    (void)state;
+    assert_true(health(w, "")->score == 100 && health(w, "")->state == HEALTH_STATE_HEALTHY);
+    assert_int_equal(health(w, "")->items_n, 6);
+    world_sick(w, 1, "api", true);
+    world_trait(w, "cache", TRAIT_SICK);
+    world_pass(w, 10 * KITH_SEC);
+    const struct health_report *api = health(w, "api"), *all = health(w, "");
+
+    assert_int_equal(api->score, 40 + 20 + 13);
+    assert_true(bytes_equal_str(api->parts[2].why, "it wants cache, which is not serving"));
+    assert_true(api->items_n == 3 && api->items[0].state == HEALTH_STATE_DOWN);
+    assert_true(health(w, "cache")->score == 0 && health(w, "cache")->state == HEALTH_STATE_DOWN);
+    assert_true(health(w, "b")->parts[0].points < health(w, "b")->parts[0].most);
+    assert_int_equal(all->parts[0].points, 60 * (100 + 0 + 73) / 300);
+    assert_true(all->state == HEALTH_STATE_DEGRADED &&
+                bytes_equal_str(all->items[0].name, "cache"));
+    world_free(w);
+}
+
+static void test_an_end_costs_points_for_ten_minutes(void **state)
+{
+    struct world *w = shop();
+    struct node *n = &w->nodes[world_host_of(w, "db")];
+
+    (void)state;
+    shell_exit(n, shell_find(n, instance_id(service_first_instance(world_service(w, 0, "db")))), 1);
+    world_pass(w, 10 * KITH_SEC);
+    assert_int_equal(health(w, "db")->score, 80);
+    world_pass(w, SCORE_STEADY);
+    assert_int_equal(health(w, "db")->score, 100);
+    world_free(w);
+}
+
+static void test_what_is_stopped_has_no_score_and_a_dead_host_no_points(void **state)
+{
+    struct world *w = shop();
+
+    (void)state;
+    world_change(w, 0, COMMAND_KIND_STOP, "api", 0, false);
+    world_pass(w, 10 * KITH_SEC);
+    assert_int_equal(health(w, "api")->state, HEALTH_STATE_IDLE);
+    assert_int_equal(health(w, "")->score, 100);
+    world_power_off(w, 2);
+    world_pass(w, KITH_MIN);
+    assert_true(health(w, "c")->state == HEALTH_STATE_DOWN && health(w, "c")->score == 0);
+    assert_int_equal(health(w, "")->score, 60 + 25 * 2 / 3 + 15);
+    assert_null(health(w, "nothing"));
+    assert_true(world_refused(w, "there is no service, host or instance nothing"));
+    assert_null(health(w, "db/7"));
+    world_free(w);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_score_is_the_sum_of_its_parts),
+        cmocka_unit_test(test_an_end_costs_points_for_ten_minutes),
+        cmocka_unit_test(test_what_is_stopped_has_no_score_and_a_dead_host_no_points),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,75 @@
+#include "core/control/scaling/resizing.h"
+
+#include "test.h"
+
+#define MIB (UINT64_C(1) << 20)
+
+static const struct service_spec web = {
+    .resources = {.cpu_millis = 1000, .memory_bytes = 512 * MIB},
+    .scale = {.min = 2,
+              .max = 2,
+              .cpu_min = 100,
+              .cpu_max = 2000,
+              .memory_min = 64 * MIB,
+              .memory_max = 1024 * MIB}};
+
+static void what_it_needs_is_given_within_bounds(void **unused)
+{
+    struct instance_size to;
+
+    (void)unused;
+    assert_true(resizing_wanted(
+        &web, &(struct instance_size){.cpu_millis = 303, .memory_bytes = 100 * MIB + 1}, &to));
+    assert_true(to.cpu_millis == 310 && to.memory_bytes == 101 * MIB);
+    assert_true(resizing_wanted(
+        &web, &(struct instance_size){.cpu_millis = 9000, .memory_bytes = MIB}, &to));
+    assert_true(to.cpu_millis == 2000 && to.memory_bytes == 64 * MIB);
+}
+
+static void little_and_what_is_not_known_change_nothing(void **unused)
+{
+    struct instance_size to;
+
+    (void)unused;
+    assert_false(resizing_wanted(
+        &web, &(struct instance_size){.cpu_millis = 1090, .memory_bytes = 470 * MIB}, &to));
+    assert_false(resizing_wanted(&web, &(struct instance_size){0}, &to));
+    assert_true(resizing_wanted(&web, &(struct instance_size){.cpu_millis = 500}, &to));
+    assert_true(to.cpu_millis == 500 && to.memory_bytes == 512 * MIB);
+}
+
+static void only_what_has_bounds_changes(void **unused)
+{
+    struct service_spec spec = web;
+    struct instance_size to;
+
+    (void)unused;
+    spec.scale.cpu_min = spec.scale.cpu_max = 0;
+    assert_false(resizing_wanted(&spec, &(struct instance_size){.cpu_millis = 100}, &to));
+    spec.scale.memory_max = 0;
+    assert_false(resizing_bounded(&spec.scale));
+}
+
+/* It used all that it gets: that it would use more cannot be seen, and more than the limit is never used. */
+static void a_limit_holds(void **unused)
+{
+    struct service_spec spec = web;
+    struct instance_size to;
+
+    (void)unused;
+    spec.limits.memory_bytes = 600 * MIB;
+    assert_true(resizing_wanted(&spec, &(struct instance_size){.memory_bytes = 690 * MIB}, &to));
+    assert_int_equal(to.memory_bytes, 600 * MIB);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(what_it_needs_is_given_within_bounds),
+        cmocka_unit_test(little_and_what_is_not_known_change_nothing),
+        cmocka_unit_test(only_what_has_bounds_changes),
+        cmocka_unit_test(a_limit_holds),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

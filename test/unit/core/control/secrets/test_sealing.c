@@ -1,0 +1,390 @@
+/* Secrets stay sealed to the hosts that there are, as these come, go and are cut off. */
+#include "core/control/secrets/sealing.h"
+
+#include "world.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "test.h"
+
+#define SETTLED (8 * SEALING_TURN)
+
+static struct curve_pair keys[WORLD_NODES_MAX];
+
+static void admit(struct world *w, unsigned node, unsigned by, bool revoked)
+{
+    struct admission_row row = {
+        .id = w->nodes[node].id, .kind = PRINCIPAL_KIND_NODE, .revoked = revoked};
+    struct buf value = {0};
+    struct turn t = world_begin(&w->nodes[by]);
+
+    if (!revoked)
+        keys[node] = w->nodes[node].control->context.own_key;
+    admission_row_encode(&value, &row);
+    assert_int_equal(state_put(t.state, TABLE_ID_ADMISSION, bytes_of(keys[node].public_key.b, 32),
+                               buf_bytes(&value), 0, 0),
+                     0);
+    world_finish(&w->nodes[by], &t);
+    buf_deinit(&value);
+}
+
+static struct world *begin(unsigned nodes)
+{
+    struct world *w = world_new(nodes);
+
+    for (unsigned k = 0; k < nodes; k++)
+        admit(w, k, 0, /* revoked= */ false);
+    world_pass(w, KITH_SEC);
+    return w;
+}
+
+static void put(struct world *w, unsigned node, unsigned sealed_for, const char *name,
+                const char *value)
+{
+    static uint32_t count;
+    struct key32 key = {{1}};
+    uint8_t box[SEALED_KEY_BYTES];
+    struct arena mem = {0};
+    struct buf out = {0};
+
+    count++;
+    memcpy(key.b + 1, &count, sizeof(count));
+    assert_true(sealed_key(box, &key, &keys[sealed_for].public_key, &key));
+    put_secret_encode(&out, &(struct put_secret){.name = bytes_str(name),
+                                                 .value = sealed_value(
+                                                     bytes_str(name), bytes_str(value), &key, &mem),
+                                                 .key = bytes_of(box, sizeof(box))});
+    world_request(w, node, WIRE_PUT_SECRET, buf_bytes(&out));
+    buf_deinit(&out);
+    arena_deinit(&mem);
+}
+
+static void set(struct world *w, unsigned node, const char *name, const char *value)
+{
+    put(w, node, node, name, value);
+    assert_int_equal(w->reply_kind, WIRE_DONE);
+    world_pass(w, 10 * KITH_MS);
+}
+
+static void drop(struct world *w, unsigned node, const char *name)
+{
+    struct buf out = {0};
+
+    drop_secret_encode(&out, &(struct drop_secret){bytes_str(name)});
+    world_request(w, node, WIRE_DROP_SECRET, buf_bytes(&out));
+    buf_deinit(&out);
+}
+
+/* What the holder of this key makes of a node's rows; "" when it cannot open them. */
+static const char *opened(struct world *w, unsigned node, const struct curve_pair *with,
+                          const char *name)
+{
+    static char text[64];
+    struct secret_row secret;
+    struct bytes value = bytes_str("");
+    struct arena mem = {0};
+    struct key32 key;
+
+    if (keyring_secret(&secret, w->nodes[node].state, bytes_str(name)) &&
+        keyring_value_key(&key, w->nodes[node].state, with, &secret))
+        assert_true(sealed_value_open(&value, bytes_str(name), secret.value, &key, &mem));
+    snprintf(text, sizeof(text), BYTES_FMT, BYTES_ARG(value));
+    arena_deinit(&mem);
+    return text;
+}
+
+static const char *at(struct world *w, unsigned node, const char *name)
+{
+    return opened(w, node, &keys[node], name);
+}
+
+static unsigned boxes(struct world *w, unsigned node)
+{
+    struct keyring_box b;
+    unsigned n = 0;
+
+    for (struct row row = {0}; keyring_walk(w->nodes[node].state, &row, &b);)
+        n++;
+    return n;
+}
+
+static struct secret_row row_of(struct world *w, unsigned node, const char *name)
+{
+    struct secret_row secret;
+
+    assert_true(keyring_secret(&secret, w->nodes[node].state, bytes_str(name)));
+    return secret;
+}
+
+static struct service_spec user_of(const char *name, uint32_t count)
+{
+    static struct secret_use use;
+    struct service_spec spec = world_spec("redis", count, NULL);
+
+    use = (struct secret_use){.variable = bytes_str("PW"), .name = bytes_str(name)};
+    spec.secrets = &use;
+    spec.secrets_n = 1;
+    return spec;
+}
+
+static bool has(struct bytes all, const char *text)
+{
+    return all.len && memmem(all.data, all.len, text, strlen(text));
+}
+
+static void test_instances_get_it_and_no_row_or_answer_does(void **state)
+{
+    struct world *w = begin(3);
+    struct service_spec spec = user_of("pw", 3);
+
+    (void)state;
+    assert_int_equal(boxes(w, 0), 0);
+    set(w, 1, "pw", "first-value");
+    world_apply(w, 0, &spec, 1);
+    world_until(w, world_with(w, "redis", "PW=first-value;") == 3, 10 * KITH_SEC);
+    set(w, 2, "pw", "second-value");
+    assert_true(has(buf_bytes(&w->reply), "`kith restart`: redis"));
+    world_pass(w, SETTLED);
+    assert_int_equal(world_with(w, "redis", "PW=first-value;"), 3);
+    world_change(w, 0, COMMAND_KIND_RESTART, "redis", 0, false);
+    world_until(w, world_with(w, "redis", "PW=second-value;") == 3, KITH_MIN);
+    for (size_t k = 0; k < w->pushed_n; k++)
+        assert_false(has(w->pushed[k], "-value"));
+    for (unsigned n = 0; n < 3; n++) {
+        for (size_t k = 0; k < w->nodes[n].disk_n; k++)
+            assert_false(has(w->nodes[n].disk[k].value, "-value"));
+    }
+    set(w, 0, "other", "third-value");
+    spec = user_of("other", 3);
+    world_apply(w, 0, &spec, 1);
+    world_until(w, world_with(w, "redis", "PW=third-value;") == 3, KITH_MIN);
+    world_free(w);
+}
+
+static void test_what_is_refused(void **state)
+{
+    struct world *w = begin(2);
+    struct service_spec spec = user_of("pw", 1);
+
+    (void)state;
+    world_apply(w, 0, &spec, 1);
+    assert_true(world_refused(w, "there is no secret pw"));
+    put(w, 0, 1, "pw", "x");
+    assert_true(world_refused(w, "sealed for a different host"));
+    put(w, 0, 0, "../pw", "x");
+    assert_true(world_refused(w, "a secret's name"));
+    drop(w, 0, "pw");
+    assert_true(world_refused(w, "there is no secret pw"));
+    world_request_as(w, 0, PRINCIPAL_KIND_CLIENT, WIRE_PUT_SECRET, (struct bytes){0});
+    assert_true(world_refused(w, "may not"));
+    set(w, 0, "pw", "x");
+    world_apply(w, 0, &spec, 1);
+    drop(w, 0, "pw");
+    assert_true(world_refused(w, "is used by redis"));
+    world_change(w, 0, COMMAND_KIND_RM, "redis", 0, false);
+    drop(w, 0, "pw");
+    assert_int_equal(w->reply_kind, WIRE_DONE);
+    world_crash(w, 1);
+    w->nodes[1].older = FEATURE_LEVEL - FEATURE_SECRETS + 1;
+    world_restart(w, 1);
+    world_pass(w, KITH_SEC);
+    put(w, 0, 0, "pw", "x");
+    assert_true(world_refused(w, "upgrade them first"));
+    world_free(w);
+}
+
+static bool waits(struct world *w, unsigned node)
+{
+    struct local *i = locals_first(&w->nodes[node].control->locals);
+
+    return i && has(buf_bytes(&i->reason), "waits for the secret pw, which is not sealed");
+}
+
+static void test_a_newcomer_waits_until_it_is_sealed_to_it(void **state)
+{
+    struct world *w = begin(2);
+    struct service_spec spec = user_of("pw", 0);
+
+    (void)state;
+    spec.every_host = true;
+    set(w, 0, "pw", "x");
+    world_apply(w, 0, &spec, 1);
+    world_join(w);
+    world_until(w, waits(w, 2), 30 * KITH_SEC);
+    assert_int_equal(world_running_on(w, 2, "redis"), 0);
+    w->nodes[0].still = true; /* whose turn it is first */
+    admit(w, 2, 1, /* revoked= */ false);
+    world_until(w, world_with(w, "redis", "PW=x;") == 3, 2 * SEALING_TURN);
+    world_free(w);
+}
+
+static void test_a_former_host_cannot_open_what_is_there_then(void **state)
+{
+    (void)state;
+    for (int revoked = 0; revoked < 2; revoked++) {
+        struct world *w = begin(4);
+        struct curve_pair known;
+        struct key32 key;
+
+        set(w, 0, "pw", "old");
+        struct key32 first = row_of(w, 0, "pw").sealed_to;
+
+        assert_true(keyring_open(&known, w->nodes[0].state, &keys[0], &first));
+        world_kill(w, 0);
+        world_kill(w, 3); /* it is only away */
+        world_pass(w, SETTLED);
+        assert_int_equal(row_of(w, 1, "pw").generation, 1);
+        if (revoked)
+            admit(w, 0, 1, /* revoked= */ true);
+        else
+            world_forget(w, 0, 1);
+        world_pass(w, 10 * KITH_MS); /* it is heard of, and nobody has acted on it yet */
+        set(w, 2, "new", "at once");
+        assert_false(sealed_key_open(&key, row_of(w, 2, "new").key, &known));
+        world_pass(w, SETTLED);
+        assert_false(sealed_key_open(&key, row_of(w, 1, "pw").key, &known));
+        assert_string_equal(opened(w, 1, &keys[0], "pw"), "");
+        assert_string_equal(opened(w, 1, &keys[0], "new"), "");
+        world_restart(w, 3);
+        world_pass(w, SETTLED);
+        assert_string_equal(at(w, 3, "pw"), "old");
+        assert_string_equal(at(w, 3, "new"), "at once");
+        assert_int_equal(boxes(w, 1), 3);
+        world_free(w);
+    }
+}
+
+static void heal(struct world *w)
+{
+    for (unsigned a = 0; a < w->nodes_n; a++) {
+        for (unsigned b = 0; b < a; b++) {
+            if (w->nodes[a].up && w->nodes[b].up && w->nodes[a].cut_from[b])
+                world_heal(w, a, b);
+        }
+    }
+}
+
+static const struct conflict_list *conflicts_at(struct world *w, unsigned node)
+{
+    return world_question(w, node, WIRE_GET_CONFLICTS, &(struct get_conflicts){0});
+}
+
+static void test_sealing_again_does_not_undo_what_was_done_behind_a_cut(void **state)
+{
+    struct world *w = begin(4);
+
+    (void)state;
+    set(w, 0, "changed", "old");
+    set(w, 0, "removed", "old");
+    world_kill(w, 3);
+    world_isolate(w, 2);
+    set(w, 2, "changed", "new");
+    drop(w, 2, "removed");
+    world_pass(w, KITH_SEC);
+    world_forget(w, 3, 0);
+    world_until(w, row_of(w, 0, "changed").generation == 2, SETTLED);
+    heal(w);
+    world_pass(w, SETTLED);
+    for (unsigned k = 0; k < 3; k++) {
+        assert_string_equal(at(w, k, "changed"), "new");
+        assert_int_equal(row_of(w, k, "changed").generation, 2);
+        assert_null(state_get(w->nodes[k].state, TABLE_ID_SECRET, bytes_str("removed")));
+        assert_int_equal(conflicts_at(w, k)->conflicts_n, 0);
+    }
+    world_free(w);
+}
+
+static void test_a_value_that_lost_behind_a_cut_is_a_conflict(void **state)
+{
+    struct world *w = begin(3);
+
+    (void)state;
+    set(w, 0, "db", "first");
+    set(w, 1, "db", "second");
+    assert_int_equal(conflicts_at(w, 0)->conflicts_n, 0);
+    world_isolate(w, 2);
+    set(w, 2, "db", "lost");
+    set(w, 0, "db", "held");
+    heal(w);
+    world_pass(w, SETTLED);
+    const struct conflict_list *all = conflicts_at(w, 2);
+
+    assert_string_equal(at(w, 2, "db"), "held");
+    assert_int_equal(all->conflicts_n, 1);
+    assert_true(bytes_equal_str(all->conflicts->about, "db") && !all->conflicts->can_undo);
+    assert_true(bytes_equal_str(all->conflicts->lost_by, "c") &&
+                bytes_equal_str(all->conflicts->held_by, "a"));
+    assert_true(bytes_starts(all->conflicts->lost, bytes_str("a value")));
+    world_free(w);
+}
+
+/* Hosts 0 to 2 stay, 3 and 4 are gone and forgotten at some time, more join; anything is cut off from anything. */
+static void story(uint64_t seed)
+{
+    struct world *w = begin(5);
+    char values[3][16] = {"", "", ""};
+    static const char *const names[] = {"a", "b", "c"};
+    unsigned gone = 3;
+    struct rng rng;
+
+    rng_seed(&rng, seed);
+    world_kill(w, 3);
+    world_kill(w, 4);
+    for (unsigned step = 0; step < 12; step++) {
+        unsigned node = (unsigned)rng_below(&rng, 3), which = (unsigned)rng_below(&rng, 3);
+        uint64_t what = step ? rng_below(&rng, 6) : 0;
+
+        if (what < 2) {
+            snprintf(values[which], sizeof(values[which]), "v%u", step);
+            set(w, node, names[which], values[which]);
+        } else if (what == 2) {
+            world_isolate(w, node);
+        } else if (what == 3) {
+            heal(w);
+        } else if (what == 4 && gone < 5) {
+            world_forget(w, gone++, node);
+        } else if (w->nodes_n < 7) {
+            world_join(w);
+            admit(w, w->nodes_n - 1, node, /* revoked= */ false);
+        }
+        world_pass(w, (kith_time)rng_below(&rng, 2 * KITH_SEC) >> rng_below(&rng, 6));
+    }
+    heal(w);
+    world_pass(w, SETTLED);
+    for (unsigned k = 0; k < w->nodes_n * 3; k++) {
+        unsigned node = k / 3;
+        const char *found = opened(w, w->nodes[node].up ? node : 0, &keys[node], names[k % 3]);
+
+        if (strcmp(found, node >= 3 && node < gone ? "" : values[k % 3]) != 0)
+            fail_msg("seed %llu: host %u has \"%s\" as %s", (unsigned long long)seed, node, found,
+                     names[k % 3]);
+    }
+    world_free(w);
+}
+
+static void test_seeds(void **state)
+{
+    const char *seeds = getenv("KITH_SEEDS");
+
+    (void)state;
+    for (uint64_t seed = 1; seed <= (seeds ? strtoull(seeds, NULL, 10) : 15); seed++)
+        story(seed);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_instances_get_it_and_no_row_or_answer_does),
+        cmocka_unit_test(test_what_is_refused),
+        cmocka_unit_test(test_a_newcomer_waits_until_it_is_sealed_to_it),
+        cmocka_unit_test(test_a_former_host_cannot_open_what_is_there_then),
+        cmocka_unit_test(test_a_value_that_lost_behind_a_cut_is_a_conflict),
+        cmocka_unit_test(test_sealing_again_does_not_undo_what_was_done_behind_a_cut),
+        cmocka_unit_test(test_seeds),
+    };
+
+    keys_init();
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,159 @@
+#include "core/control/services/bus.h"
+
+#include "core/auth/bus_keys.h"
+#include "core/control/bus/bus_service.h"
+#include "core/control/services/values.h"
+#include "world.h"
+
+#include "test.h"
+
+#include <string.h>
+
+static struct service_spec with_bus(const char *name)
+{
+    struct service_spec spec = world_spec(name, 1, NULL);
+    static const struct bytes publish[] = {{(const uint8_t *)"orders.new", 10}},
+                              subscribe[] = {{(const uint8_t *)"orders.>", 8}},
+                              streams[] = {{(const uint8_t *)"ORDERS", 6}};
+
+    spec.bus = (struct bus_spec){.uses = true,
+                                 .publish = publish,
+                                 .publish_n = 1,
+                                 .subscribe = subscribe,
+                                 .subscribe_n = 1,
+                                 .streams = streams,
+                                 .streams_n = 1};
+    return spec;
+}
+
+static const char *resolve(const struct values *v, const char *text, struct arena *mem)
+{
+    return arena_str(mem, values_resolve(v, bytes_str(text), mem));
+}
+
+static void test_accounts_say_what_services_may_do(void **state)
+{
+    (void)state;
+    struct world *w = world_new(1);
+    struct service_spec web = with_bus("web"), other = world_spec("other", 1, NULL), bus = other;
+    struct catalog *c = &w->nodes[0].control->context.catalog;
+    struct arena mem = {0};
+    struct key32 ring = {{1}}, key;
+
+    bus.files = &(struct file_spec){.text = bytes_str("${messages.accounts}")};
+    bus.files_n = 1;
+    bus_keys_derive(&key, &ring);
+    struct values v = {
+        .catalog = c, .bus = &key, .service = bytes_str("web"), .addr = bytes_str("10.0.0.1")};
+
+    uint64_t before = values_of_files(c, &bus);
+
+    world_apply(w, 0, &other, 1);
+    assert_true(values_of_files(c, &bus) == before); /* it has no part in it */
+    world_apply(w, 0, &web, 1);
+    assert_false(values_of_files(c, &bus) == before);
+    const char *accounts = resolve(&v, "${messages.accounts}", &mem);
+
+    assert_non_null(strstr(
+        accounts, "permissions: {publish: [\"orders.new\", \"later.orders.new\", \"$JS.API.INFO\", "
+                  "\"$JS.API.STREAM.INFO.ORDERS\""));
+    assert_non_null(strstr(accounts, "\"$JS.API.CONSUMER.MSG.NEXT.ORDERS.*\""));
+    assert_null(strstr(accounts, "*.ORDERS")); /* a consumer of that name, on another stream */
+    assert_non_null(strstr(accounts, "subscribe: [\"orders.>\", \"_INBOX.web.>\"]"));
+    assert_null(strstr(accounts, "other"));
+    assert_null(strstr(accounts, "SYS")); /* a reload would replace it */
+    assert_null(strstr(accounts, "password"));
+    assert_memory_equal(resolve(&v, "${messages.key}", &mem), "SU", 2);
+    assert_memory_equal(resolve(&v, "${messages.certificate}", &mem), "-----BEGIN PRIVATE KEY", 22);
+    assert_memory_equal(resolve(&v, "${messages.authority}", &mem), "-----BEGIN CERTIFICATE", 22);
+    arena_deinit(&mem);
+    world_free(w);
+}
+
+/* Its clients have a user and a password, which are there only where it is open. */
+static void test_mqtt_has_users_of_its_own(void **state)
+{
+    (void)state;
+    struct world *w = world_new(1);
+    struct service_spec web = with_bus("web"), bus;
+    struct arena mem = {0};
+    struct key32 ring = {{1}}, key;
+
+    bus_keys_derive(&key, &ring);
+    struct values v = {.catalog = &w->nodes[0].control->context.catalog,
+                       .bus = &key,
+                       .service = bytes_str("web"),
+                       .addr = bytes_str("10.0.0.1")};
+
+    bus_service_fill(&bus, 1, BUS_LISTENER_MQTT);
+    world_apply(w, 0, &web, 1);
+    world_apply(w, 0, &bus, 1);
+    const char *accounts = resolve(&v, "${messages.accounts}", &mem);
+    const char *user = strstr(accounts, "{user: \"web\", allowed_connection_types: [\"MQTT\"]");
+
+    assert_non_null(user);
+    assert_non_null(strstr(user, resolve(&v, "password: \"${messages.password}\"", &mem)));
+    assert_non_null(
+        strstr(user, "subscribe: [\"orders.>\", \"orders\", \"$MQTT.sub.>\", \"_INBOX.web.>\"]"));
+    assert_non_null(strstr(accounts, "{user: \"$operator\", allowed"));
+    arena_deinit(&mem);
+    world_free(w);
+}
+
+static void test_rules_are_told_what_may_be_repeated(void **state)
+{
+    (void)state;
+    struct world *w = world_new(1);
+    struct service_spec web = with_bus("web"), rules = with_bus(BUS_RULE_HELPER);
+    struct function_spec price = {.name = bytes_str("shop.price"), .version = bytes_str("1.0.0")};
+    struct catalog *c = &w->nodes[0].control->context.catalog;
+    struct values v = {.catalog = c, .bus = &(struct key32){{1}}};
+    struct arena mem = {0};
+
+    rules.files = &(struct file_spec){.text = bytes_str("${messages.callable}")};
+    rules.files_n = 1;
+    web.functions = &price;
+    web.functions_n = 1;
+    world_apply(w, 0, &web, 1);
+    uint64_t before = values_of_files(c, &rules);
+
+    price.idempotent = true;
+    world_apply(w, 0, &web, 1);
+    assert_false(values_of_files(c, &rules) == before);
+    assert_string_equal(resolve(&v, "${messages.callable}", &mem),
+                        "{\"functions\": [\n{\"name\": \"shop.price\", \"pure\": false, "
+                        "\"idempotent\": true, \"program\": false}]}\n");
+    assert_true(bus_value_known(&rules, bytes_str("callable")));
+    assert_false(bus_value_known(&web, bytes_str("callable")));
+    arena_deinit(&mem);
+    world_free(w);
+}
+
+/* Or any service could pass for a server. */
+static void test_keys_are_for_whom_they_are(void **state)
+{
+    (void)state;
+    struct service_spec web = with_bus("web"), other = world_spec("other", 1, NULL),
+                        bus = world_spec(BUS_SERVICE, 1, NULL);
+
+    assert_true(bus_value_known(&web, bytes_str("key")));
+    assert_true(bus_value_known(&other, bytes_str("authority")));
+    assert_false(bus_value_known(&other, bytes_str("key")));
+    assert_false(bus_value_known(&web, bytes_str("certificate")));
+    assert_false(bus_value_known(&web, bytes_str("accounts")));
+    assert_false(bus_value_known(&bus, bytes_str("other")));
+    assert_true(bus_value_known(&bus, bytes_str("certificate")));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_accounts_say_what_services_may_do),
+        cmocka_unit_test(test_mqtt_has_users_of_its_own),
+        cmocka_unit_test(test_rules_are_told_what_may_be_repeated),
+        cmocka_unit_test(test_keys_are_for_whom_they_are),
+    };
+
+    keys_init();
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

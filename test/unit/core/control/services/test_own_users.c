@@ -1,0 +1,94 @@
+#include "core/control/services/own_users.h"
+
+#include "../world.h"
+#include "lib/base/own_user.h"
+#include "test.h"
+
+static uint32_t id_of(struct world *w, const char *service)
+{
+    return service_spec(&w->nodes[0].control->context.catalog, world_service(w, 0, service))
+        ->own_user;
+}
+
+static uint32_t assigned(struct world *w, struct service_spec spec, bool limited)
+{
+    struct rng rng;
+
+    rng_seed(&rng, 1);
+    own_users_assign(&w->nodes[0].control->context.catalog, &rng, &spec, 1, limited);
+    return spec.own_user;
+}
+
+static void an_id_stays_until_another_user_is_named(void **state)
+{
+    struct world *w = world_new(1);
+    struct service_spec spec = world_spec("db", 1, NULL);
+
+    (void)state;
+    world_apply(w, 0, &spec, 1);
+    assert_int_equal(id_of(w, "db"), 0);
+    spec.user = bytes_str("auto");
+    world_apply(w, 0, &spec, 1);
+    uint32_t id = id_of(w, "db");
+
+    assert_true(own_user_is(id));
+    spec.user = (struct bytes){0};
+    world_apply(w, 0, &spec, 1);
+    assert_int_equal(id_of(w, "db"), id);
+    assert_int_equal(assigned(w, spec, /* limited= */ true), id);
+    spec.user = bytes_str("postgres");
+    spec.own_user = id;
+    world_apply(w, 0, &spec, 1);
+    assert_int_equal(id_of(w, "db"), 0);
+    world_free(w);
+}
+
+static void nobody_gets_the_id_of_another_service(void **state)
+{
+    struct world *w = world_new(1);
+    struct service_spec victim = world_spec("victim", 1, NULL), spec = world_spec("a", 1, NULL);
+
+    (void)state;
+    victim.own_user = assigned(w, spec, /* limited= */ true); /* the first that this seed draws */
+    world_apply(w, 0, &victim, 1);
+    assert_int_equal(id_of(w, "victim"), victim.own_user);
+    const uint32_t wishes[] = {0, 1, victim.own_user, own_user_builtin(bytes_str("kith-nats"))};
+
+    for (size_t i = 0; i < sizeof(wishes) / sizeof(*wishes); i++) {
+        spec.own_user = wishes[i];
+        uint32_t id = assigned(w, spec, /* limited= */ true);
+
+        assert_true(id >= OWN_USER_FIRST && own_user_is(id) && id != victim.own_user);
+    }
+    spec.container.image = bytes_str("nginx");
+    assert_int_equal(assigned(w, spec, /* limited= */ true), 0);
+    world_free(w);
+}
+
+static void the_text_names_the_id(void **state)
+{
+    static const char *const others[] = {"",        ":",           "0:0",  "60900",
+                                         "60900:0", "60900:60901", "auto", "6308233216:6308233216"};
+    struct service_spec spec = {.name = bytes_str("kith-nats")};
+    struct arena mem = {0};
+
+    (void)state;
+    assert_true(bytes_equal_str(own_users_text(&spec, &mem), "60900:60900"));
+    spec.user = bytes_str("nats");
+    assert_true(bytes_equal_str(own_users_text(&spec, &mem), "nats"));
+    spec.own_user = OWN_USER_FIRST;
+    assert_int_equal(own_user_parse(own_users_text(&spec, &mem)), OWN_USER_FIRST);
+    for (size_t i = 0; i < sizeof(others) / sizeof(*others); i++)
+        assert_int_equal(own_user_parse(bytes_str(others[i])), 0);
+    arena_deinit(&mem);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(an_id_stays_until_another_user_is_named),
+        cmocka_unit_test(nobody_gets_the_id_of_another_service),
+        cmocka_unit_test(the_text_names_the_id),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,141 @@
+#include "core/control/stacks/start_order.h"
+
+#include "lib/base/name_syntax.h"
+#include "world.h"
+
+#include "test.h"
+
+#define SOON (20 * KITH_SEC)
+
+static struct service_spec in_shop(struct world *w, const char *name, const char *mode)
+{
+    struct service_spec spec = world_mode(name, 1, mode);
+
+    spec.stack = (struct stack_member){.name = bytes_str("shop"), .service = bytes_str(name)};
+    spec.name = stack_full_name(&w->kept, spec.stack.name, spec.stack.service);
+    return spec;
+}
+
+static void apply(struct world *w, const char *db_mode, const char *app_mode, bool optional)
+{
+    struct start_dependency db = {bytes_str("shop-db"), START_CONDITION_HEALTHY, optional};
+    struct service_spec specs[] = {in_shop(w, "db", db_mode), in_shop(w, "app", app_mode)};
+
+    specs[0].rollback_ms = UINT32_MAX;
+    specs[1].on_exit = ON_EXIT_NEVER;
+    specs[1].depends_on = &db;
+    specs[1].depends_on_n = 1;
+    world_apply(w, 0, specs, 2);
+    assert_true(world_done(w));
+}
+
+static struct world *running_shop(unsigned hosts)
+{
+    struct world *w = world_new(hosts);
+
+    apply(w, "one", "one", /* optional= */ false);
+    world_until(w, world_healthy(w, 0, "shop-app") == 1, SOON);
+    world_pass(w, SOON);
+    return w;
+}
+
+static void make_db_unhealthy(struct world *w)
+{
+    world_trait(w, "shop-db", TRAIT_SICK);
+    world_until(w, world_healthy(w, 0, "shop-db") == 0, SOON);
+}
+
+static void a_first_start_waits_without_limit(void **state)
+{
+    struct world *w = world_new(2);
+
+    (void)state;
+    apply(w, "sick", "one", /* optional= */ false);
+    world_pass(w, 3 * START_ORDER_COLD);
+    assert_int_equal(world_running(w, "shop-app"), 0);
+    apply(w, "one", "one", /* optional= */ false);
+    world_until(w, world_healthy(w, 0, "shop-app") == 1, SOON);
+    world_free(w);
+}
+
+static void an_update_waits_while_the_old_version_runs(void **state)
+{
+    struct world *w = running_shop(2);
+
+    (void)state;
+    apply(w, "sick", "two", /* optional= */ false);
+    world_pass(w, 10 * KITH_MIN);
+    assert_int_equal(world_with(w, "shop-app", "MODE=one"), 1);
+    assert_int_equal(world_with(w, "shop-app", "MODE=two"), 0);
+    apply(w, "two", "two", /* optional= */ false);
+    world_until(w, world_with(w, "shop-app", "MODE=two") == 1 && world_running(w, "shop-app") == 1,
+                SOON);
+    world_free(w);
+}
+
+static void an_optional_dependency_may_be_stopped(void **state)
+{
+    struct world *w = running_shop(2);
+
+    (void)state;
+    world_change(w, 0, COMMAND_KIND_STOP, "shop-db", 0, /* cascade= */ false);
+    assert_true(world_done(w));
+    apply(w, "one", "two", /* optional= */ true);
+    world_until(w, world_with(w, "shop-app", "MODE=two") == 1, SOON);
+    world_free(w);
+}
+
+static void a_failover_does_not_wait(void **state)
+{
+    struct world *w = running_shop(3);
+
+    (void)state;
+    make_db_unhealthy(w);
+    world_power_off(w, world_host_of(w, "shop-app"));
+    world_until(w, world_running(w, "shop-app") == 1, SOON);
+    world_free(w);
+}
+
+/* It also shows that a service without a restart policy comes back. */
+static void a_cold_start_waits_for_a_while(void **state)
+{
+    struct world *w = running_shop(1);
+
+    (void)state;
+    make_db_unhealthy(w);
+    world_power_off(w, 0);
+    world_restart_empty(w, 0);
+    world_pass(w, START_ORDER_COLD / 2);
+    assert_int_equal(world_running(w, "shop-db"), 1);
+    assert_int_equal(world_running(w, "shop-app"), 0);
+    world_until(w, world_running(w, "shop-app") == 1, START_ORDER_COLD);
+    world_free(w);
+}
+
+static void a_version_that_exits_with_an_error_is_rolled_back(void **state)
+{
+    struct world *w = running_shop(2);
+
+    (void)state;
+    apply(w, "one", "crash", /* optional= */ false);
+    world_pass(w, SOON);
+    const struct service *app = world_service(w, 0, "shop-app");
+    struct ulid applied = service_applied(app);
+
+    assert_false(ulid_equal(&applied, &app->row.spec));
+    assert_int_equal(world_with(w, "shop-app", "MODE=one"), 1);
+    world_free(w);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_first_start_waits_without_limit),
+        cmocka_unit_test(an_update_waits_while_the_old_version_runs),
+        cmocka_unit_test(an_optional_dependency_may_be_stopped),
+        cmocka_unit_test(a_failover_does_not_wait),
+        cmocka_unit_test(a_cold_start_waits_for_a_while),
+        cmocka_unit_test(a_version_that_exits_with_an_error_is_rolled_back),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,222 @@
+/* Random faults around standby copies. pool_disks.h has the invariants. KITH_SEED and KITH_SEEDS choose the seeds. */
+#include "copy_cluster.h"
+#include "lib/base/rng.h"
+
+#include "test.h"
+
+#include <stdlib.h>
+
+#define SEEDS  15
+#define FAULTS 24
+
+struct run {
+    struct world *w;
+    struct rng rng;
+    const char *names; /* as for cluster_spec() */
+};
+
+static unsigned draw(struct run *r, unsigned below)
+{
+    return (unsigned)rng_below(&r->rng, below);
+}
+
+/* The first host is the only one that changes the service, so that its last word counts. */
+static void apply(struct run *r, uint32_t copies)
+{
+    struct service_spec spec = cluster_spec(r->w, "db", r->names, copies, /* manual= */ false);
+
+    spec.stop.grace_ms = 8000; /* longer than a lease allows */
+    world_apply(r->w, 0, &spec, 1);
+}
+
+static const char *first_volume(const struct run *r)
+{
+    return r->names[0] == '0' ? "db/0" : "aa";
+}
+
+static void cut_randomly(struct run *r)
+{
+    for (unsigned from = 0; from < r->w->nodes_n; from++) {
+        for (unsigned to = 0; to < r->w->nodes_n; to++)
+            r->w->nodes[from].cut_from[to] = from != to && draw(r, 3) == 0;
+    }
+}
+
+static void heal(struct run *r)
+{
+    cluster_heal(r->w);
+    for (unsigned k = 0; k < r->w->nodes_n; k++) {
+        pool_disks_settings(r->w)->failing[k] = 0;
+        if (!r->w->nodes[k].up)
+            world_restart(r->w, k);
+    }
+}
+
+/* Every other fault hits a host that runs a task or the service. */
+static unsigned choose_host(struct run *r)
+{
+    for (unsigned k = draw(r, 2) ? r->w->nodes_n : 0; k < r->w->nodes_n; k++) {
+        if (pool_disks_running(r->w, k) || world_running_on(r->w, k, "db"))
+            return k;
+    }
+    return draw(r, r->w->nodes_n);
+}
+
+static void disturb(struct run *r)
+{
+    struct world *w = r->w;
+    unsigned host = choose_host(r), fault = draw(r, 14);
+
+    if (!w->nodes[host].up || fault == 0)
+        world_restart(w, host);
+    else if (fault <= 2)
+        cluster_power_off(w, host);
+    else if (fault == 3)
+        world_crash(w, host);
+    else if (fault == 4)
+        cluster_isolate(w, host);
+    else if (fault == 5)
+        cut_randomly(r);
+    else if (fault == 6)
+        pool_disks_settings(w)->failing[host] = POOL_TASK_BIT(draw(r, POOL_TASK_SWITCH + 1));
+    else if (fault <= 8)
+        cluster_ask(w, host, VOLUME_ACTION_MOVE, first_volume(r),
+                    w->nodes[draw(r, w->nodes_n)].name);
+    else if (fault == 9 && w->nodes[0].up)
+        apply(r, draw(r, 3));
+    else
+        heal(r);
+}
+
+static uint64_t count_progress(const struct world *w)
+{
+    uint64_t progress = pool_disks_counts(w).tasks;
+
+    for (unsigned k = 0; k < w->nodes_n; k++)
+        progress += w->nodes[k].up ? w->nodes[k].control->context.catalog.volumes.number : 0;
+    return progress;
+}
+
+/* Often until just after a task has begun or a decision has arrived, which few random times would hit. */
+static void wait_randomly(struct run *r)
+{
+    struct world *w = r->w;
+    kith_time until_us = w->now_us + 22 * KITH_SEC;
+
+    if (draw(r, 3) == 0) {
+        world_pass(w, draw(r, 25000) * KITH_MS);
+        return;
+    }
+    for (unsigned steps = 1 + draw(r, 6); steps > 0; steps--) {
+        for (uint64_t before = count_progress(w);
+             count_progress(w) == before && w->now_us < until_us;)
+            world_step(w);
+    }
+    world_pass(w, draw(r, draw(r, 2) ? 8 : 400) * KITH_MS);
+}
+
+static bool has_recovered(struct run *r)
+{
+    if (world_running(r->w, "db") != 1 || !cluster_volume(r->w, 0, first_volume(r)))
+        return false;
+    const struct volume_info *info = cluster_info(r->w, 0, first_volume(r));
+
+    return info->state == VOLUME_STATE_READY && info->copies_n && !info->problem.len &&
+           bytes_equal_str(info->failover, "automatic");
+}
+
+static bool recovers(struct run *r)
+{
+    heal(r);
+    world_pass(r->w, 10 * KITH_SEC);
+    apply(r, 1);
+    /* A conversion that has stopped the service and failed is repeated after an hour. */
+    for (unsigned k = 0; k < 130; k++) {
+        world_pass(r->w, 30 * KITH_SEC);
+        if (has_recovered(r))
+            return true;
+        if (k >= 3 && !world_running(r->w, "db"))
+            break;
+    }
+    return false;
+}
+
+static uint32_t run_seed(uint64_t seed)
+{
+    static const char *const shapes[] = {"ab", "0", "0a"};
+    struct run r = {.w = cluster_new(3 + (seed % 4 == 0)), .names = shapes[seed % 3]};
+
+    rng_seed(&r.rng, seed);
+    pool_disks_settings(r.w)->max_loss_us = CLUSTER_MAX_LOSS;
+    pool_disks_settings(r.w)->slowdown = 1 + draw(&r, 2) * draw(&r, 8);
+    for (unsigned k = 0; seed % 3 == 0 && k < r.w->nodes_n; k++)
+        pool_disks_settings(r.w)->pause_ms[k] = 50;
+    world_trait(r.w, "db", draw(&r, 2) ? TRAIT_DEAF : 0);
+    apply(&r, draw(&r, 8) != 0);
+    world_pass(r.w, draw(&r, 4) ? 15 * KITH_SEC : 50 * KITH_MS);
+    for (unsigned k = 0; k < FAULTS; k++) {
+        wait_randomly(&r);
+        disturb(&r);
+    }
+    bool recovered = recovers(&r);
+    uint32_t failovers = pool_disks_counts(r.w).failovers;
+
+    pool_disks_check(r.w);
+    if (!recovered || world_logged(r.w, "WRONG", 0)) {
+        world_complain(r.w, recovered ? "no rule is broken" : "it runs, and has a current copy");
+        fail_msg("KITH_SEED=%llu KITH_SEEDS=1", (unsigned long long)seed);
+    }
+    cluster_free(r.w);
+    return failovers;
+}
+
+static void test_a_volume_has_one_writer_and_no_commit_is_deleted(void **state)
+{
+    (void)state;
+    const char *seeds = getenv("KITH_SEEDS"), *from = getenv("KITH_SEED");
+    uint64_t first = from ? strtoull(from, NULL, 10) : 1, failovers = 0;
+
+    for (uint64_t k = 0; k < (seeds ? strtoull(seeds, NULL, 10) : SEEDS); k++)
+        failovers += run_seed(first + k);
+    print_message("%llu failovers of a volume\n", (unsigned long long)failovers);
+}
+
+/* Seeds beyond the usual count that have found a fault. */
+static void test_rare_seeds(void **state)
+{
+    (void)state;
+    static const uint64_t seeds[] = {
+        343, 6337, /* a former home misses both the failover and the release of a data directory */
+        2876,      /* a data directory becomes a volume after its sibling's conversion has failed */
+    };
+
+    for (size_t k = 0; k < sizeof(seeds) / sizeof(*seeds); k++)
+        (void)run_seed(seeds[k]);
+}
+
+/* The checker itself: without kith-run's timer, a writer outlives the failover. */
+static void test_a_writer_that_ignores_its_lease_is_noticed(void **state)
+{
+    (void)state;
+    struct run r = {.w = cluster_new(3), .names = "ab"};
+
+    apply(&r, 1);
+    world_pass(r.w, 15 * KITH_SEC);
+    unsigned home = world_host_of(r.w, "db");
+
+    world_crash(r.w, home);
+    r.w->nodes[home].processes->lease.written_us = LEASE_UNLIMITED;
+    world_until(r.w, world_logged(r.w, "WRONG two hosts write", 0), KITH_MIN);
+    world_free(r.w);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_writer_that_ignores_its_lease_is_noticed),
+        cmocka_unit_test(test_rare_seeds),
+        cmocka_unit_test(test_a_volume_has_one_writer_and_no_commit_is_deleted),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

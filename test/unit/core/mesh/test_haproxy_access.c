@@ -1,0 +1,141 @@
+/* Who may call a service, and which requests from outside get to it, as HAProxy's file says it. */
+#include "core/mesh/haproxy_access.h"
+
+#include "core/mesh/haproxy_ingress.h"
+#include "registry.h"
+#include "test.h"
+
+#include <string.h>
+
+static struct mesh mesh;
+static struct buf out;
+
+static int end(void **state)
+{
+    (void)state;
+    mesh_deinit(&mesh);
+    mesh = (struct mesh){0};
+    buf_deinit(&out);
+    return 0;
+}
+
+/* A service with these callers, at 127.77.1.1 and so on; the last one is the outside when it has a host name. */
+static void say(const char *name, struct mesh_spec spec, const char *const *callers, uint32_t n)
+{
+    struct pair list[REGISTRY_MAX];
+    struct lookup_service service = {.name = bytes_str(name)};
+    static const char *const addresses[] = {"127.77.1.1:5480", "127.77.1.2:5480",
+                                            "127.77.1.3:5480"};
+
+    for (uint32_t i = 0; i < n; i++)
+        list[i] = (struct pair){bytes_str(callers[i]), bytes_str(addresses[i])};
+    spec.kind = MESH_KIND_HTTP;
+    struct lookup_mesh how = {.service = service.name,
+                              .address = bytes_str("127.77.0.9:5480"),
+                              .callers = list,
+                              .callers_n = n,
+                              .spec = spec};
+
+    mesh_take(&mesh, &(struct effect_lookup){
+                         .services = &service, .services_n = 1, .mesh = &how, .mesh_n = 1});
+}
+
+static void only_callers_that_are_known_get_through(void **state)
+{
+    (void)state;
+    struct bytes allow[] = {bytes_str("web"), bytes_str("admin")};
+
+    say("api", (struct mesh_spec){.allow = allow, .allow_n = 2}, (const char *[]){"web", "admin"},
+        2);
+    haproxy_callers(&out, mesh_find(&mesh, bytes_str("api")));
+    assert_non_null(strstr(buf_cstr(&out), "str(web) if { dst 127.77.1.1 }\n"));
+    assert_non_null(strstr(buf_cstr(&out), "deny_status 403 if { var(sess.as) -m str _ }\n"));
+    buf_reset(&out);
+    haproxy_allowed(&out, &mesh);
+    assert_non_null(strstr(buf_cstr(&out), "acl may.api var(sess.as) -m str admin\n"));
+    assert_non_null(strstr(buf_cstr(&out), "reject if { var(sess.to) -m str api } !may.api\n"));
+}
+
+/* Whoever was started with an address of its own keeps it, and may call as all others may. */
+static void former_addresses_stay(void **state)
+{
+    (void)state;
+    struct bytes web = bytes_str("web");
+
+    say("api", (struct mesh_spec){.allow = &web, .allow_n = 1}, (const char *[]){"web", ""}, 2);
+    haproxy_callers(&out, mesh_find(&mesh, bytes_str("api")));
+    assert_non_null(strstr(buf_cstr(&out), "bind 127.77.1.1:5480\n"));
+    assert_non_null(strstr(buf_cstr(&out), "bind 127.77.1.2:5480\n"));
+    assert_null(strstr(buf_cstr(&out), "dst 127.77.1.2"));
+    buf_reset(&out);
+    haproxy_allowed(&out, &mesh);
+    assert_null(strstr(buf_cstr(&out), "str \n"));
+}
+
+static void without_a_list_everybody_may(void **state)
+{
+    (void)state;
+    say("api", (struct mesh_spec){0}, NULL, 0);
+    haproxy_callers(&out, mesh_find(&mesh, bytes_str("api")));
+    haproxy_allowed(&out, &mesh);
+    assert_null(strstr(buf_cstr(&out), "deny"));
+    assert_null(strstr(buf_cstr(&out), "reject"));
+}
+
+static void the_longest_path_is_looked_for_first(void **state)
+{
+    (void)state;
+    const char *address = "0.0.0.0:80";
+    struct haproxy_entry entry = {.addresses = &address, .addresses_n = 1};
+    struct mesh_spec all = {.host = bytes_str("shop.example"), .path = bytes_str("/")},
+                     api = {.host = bytes_str("shop.example"), .path = bytes_str("/api/")},
+                     evil = {.host = bytes_str("a }\n  lua-load x"), .path = bytes_str("/")};
+
+    say("all", all, (const char *[]){"_in"}, 1);
+    say("api", api, (const char *[]){"_in"}, 1);
+    say("evil", evil, (const char *[]){"_in"}, 1);
+    haproxy_entry(&out, &mesh, &entry);
+    const char *text = buf_cstr(&out), *first = strstr(text, "use_backend .to.api if "),
+               *second = strstr(text, "use_backend .to.all if ");
+
+    assert_true(first && second && first < second);
+    assert_non_null(strstr(text, "{ path,concat(/) -m beg \"/api/\" }\n"));
+    assert_null(strstr(text, "evil"));
+    assert_null(strstr(text, "lua-load"));
+}
+
+/* The rest of the file is to be one that HAProxy takes. */
+static void without_certificates_https_is_left_out(void **state)
+{
+    (void)state;
+    const char *const addresses[] = {"https://0.0.0.0:443", "0.0.0.0:80"};
+    struct haproxy_entry entry = {
+        .addresses = addresses, .addresses_n = 2, .certificates = "/certs"};
+
+    haproxy_entry(&out, &mesh, &entry);
+    assert_non_null(strstr(buf_cstr(&out), "bind 0.0.0.0:443 ssl crt \"/certs\""));
+    assert_true(haproxy_ingress_has(haproxy_ingress_binds(buf_bytes(&out)), "0.0.0.0:443"));
+    assert_false(haproxy_ingress_has(haproxy_ingress_binds(buf_bytes(&out)), "0.0.0.0:8"));
+    entry.certificates = NULL;
+    buf_reset(&out);
+    haproxy_entry(&out, &mesh, &entry);
+    assert_non_null(strstr(buf_cstr(&out), "bind 0.0.0.0:80\n"));
+    assert_null(strstr(buf_cstr(&out), ":443"));
+    entry.addresses_n = 1; /* it warns of frontends that are nowhere */
+    buf_reset(&out);
+    haproxy_entry(&out, &mesh, &entry);
+    assert_int_equal(out.len, 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(only_callers_that_are_known_get_through, end),
+        cmocka_unit_test_teardown(former_addresses_stay, end),
+        cmocka_unit_test_teardown(without_a_list_everybody_may, end),
+        cmocka_unit_test_teardown(the_longest_path_is_looked_for_first, end),
+        cmocka_unit_test_teardown(without_certificates_https_is_left_out, end),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,678 @@
+/* Realms: what one cluster runs and another stands by for, in virtual time, 100 ms from each other. */
+#include "clusters.h"
+
+#include "core/wire/frame.h"
+#include "core/wire/gen/access.h"
+#include "core/wire/gen/alert.h"
+#include "core/wire/gen/bridge.h"
+#include "core/wire/gen/key.h"
+#include "core/wire/wire.h"
+
+#include "test.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define A 0u
+#define B 1u
+
+/* ---- what people say ---- */
+
+static void expect_done(struct clusters *w, unsigned at, enum wire_kind kind, struct buf *out)
+{
+    clusters_ask(w, at, kind, out);
+    if (w->all[at].reply_kind != WIRE_DONE)
+        fail_msg("%.*s", (int)w->all[at].reply.len, (const char *)w->all[at].reply.data);
+    buf_deinit(out);
+}
+
+static void stand_by(struct clusters *w, unsigned at, const char *of)
+{
+    struct buf out = {0};
+
+    put_realm_encode(
+        &out,
+        &(struct put_realm){.name = bytes_str("shop"), .bridge = bytes_str(of), .stands_by = true});
+    expect_done(w, at, WIRE_PUT_REALM, &out);
+}
+
+static void offer(struct clusters *w, unsigned at, const char *to, const char *all)
+{
+    struct bytes services = bytes_str(all), keys = bytes_str("shop/");
+    struct buf out = {0};
+
+    put_realm_encode(&out, &(struct put_realm){.name = bytes_str("shop"),
+                                               .bridge = bytes_str(to),
+                                               .services = &services,
+                                               .services_n = 1,
+                                               .keys = &keys,
+                                               .keys_n = 1});
+    expect_done(w, at, WIRE_PUT_REALM, &out);
+}
+
+/* The answer's kind. */
+static uint32_t take(struct clusters *w, unsigned at, bool lost)
+{
+    struct buf out = {0};
+
+    take_realm_encode(&out, &(struct take_realm){.name = bytes_str("shop"), .lost = lost});
+    clusters_ask(w, at, WIRE_TAKE_REALM, &out);
+    buf_deinit(&out);
+    return w->all[at].reply_kind;
+}
+
+static struct realm_info realm_of(struct clusters *w, unsigned at)
+{
+    struct realm_list list = {0};
+    struct wire_error err;
+    struct buf out = {0};
+
+    get_realms_encode(&out, &(struct get_realms){0});
+    clusters_ask(w, at, WIRE_GET_REALMS, &out);
+    buf_deinit(&out);
+    assert_int_equal(w->all[at].reply_kind, WIRE_REALM_LIST);
+    assert_int_equal(realm_list_decode(&list, buf_bytes(&w->all[at].reply), &w->mem, &err), 0);
+    assert_int_equal(list.realms_n, 1);
+    return list.realms[0];
+}
+
+/* False: it was refused. */
+static bool set_key(struct clusters *w, unsigned at, const char *key, unsigned value)
+{
+    char text[32];
+    struct key_op op = {.kind = KEY_OP_KIND_SET, .key = bytes_str(key)};
+    struct buf out = {0};
+
+    snprintf(text, sizeof(text), "%u", value);
+    op.value = bytes_str(text);
+    change_keys_encode(&out, &(struct change_keys){.ops = &op, .ops_n = 1});
+    clusters_ask(w, at, WIRE_CHANGE_KEYS, &out);
+    buf_deinit(&out);
+    return w->all[at].reply_kind == WIRE_KEYS_CHANGED;
+}
+
+/* UINT32_MAX: it is not there. */
+static uint32_t get_key(struct clusters *w, unsigned at, const char *key)
+{
+    struct key_op op = {.kind = KEY_OP_KIND_GET, .key = bytes_str(key)};
+    struct keys_changed says;
+    struct wire_error err;
+    struct buf out = {0};
+    unsigned value = UINT32_MAX;
+    char text[32];
+
+    change_keys_encode(&out, &(struct change_keys){.ops = &op, .ops_n = 1});
+    clusters_ask(w, at, WIRE_CHANGE_KEYS, &out);
+    buf_deinit(&out);
+    assert_int_equal(w->all[at].reply_kind, WIRE_KEYS_CHANGED);
+    assert_int_equal(keys_changed_decode(&says, buf_bytes(&w->all[at].reply), &w->mem, &err), 0);
+    if (says.done) {
+        snprintf(text, sizeof(text), BYTES_FMT, BYTES_ARG(says.results[0].value));
+        sscanf(text, "%u", &value);
+    }
+    return value;
+}
+
+/* How many values are kept beside; *ret is the one of that key. What is held in their place came from the other
+ * cluster. */
+static uint32_t conflicts(struct clusters *w, unsigned at, const char *key, char ret[32])
+{
+    struct conflict_list list;
+    struct wire_error err;
+    struct buf out = {0};
+
+    get_conflicts_encode(&out, &(struct get_conflicts){0});
+    clusters_ask(w, at, WIRE_GET_CONFLICTS, &out);
+    buf_deinit(&out);
+    assert_int_equal(w->all[at].reply_kind, WIRE_CONFLICT_LIST);
+    assert_int_equal(conflict_list_decode(&list, buf_bytes(&w->all[at].reply), &w->mem, &err), 0);
+    for (uint32_t i = 0; key && i < list.conflicts_n; i++) {
+        assert_true(
+            bytes_equal_str(list.conflicts[i].held_by, at == A ? "cluster b" : "cluster a"));
+        if (bytes_equal_str(list.conflicts[i].about, key))
+            snprintf(ret, 32, BYTES_FMT, BYTES_ARG(list.conflicts[i].lost));
+    }
+    return list.conflicts_n;
+}
+
+/* The cluster that a service runs in, as this one says; empty: here. */
+static struct bytes runs_in(struct clusters *w, unsigned at, const char *service)
+{
+    struct services says;
+    struct wire_error err;
+    struct buf out = {0};
+
+    get_services_encode(&out, &(struct get_services){.service = bytes_str(service)});
+    clusters_ask(w, at, WIRE_GET_SERVICES, &out);
+    buf_deinit(&out);
+    assert_int_equal(w->all[at].reply_kind, WIRE_SERVICES);
+    assert_int_equal(services_decode(&says, buf_bytes(&w->all[at].reply), &w->mem, &err), 0);
+    assert_int_equal(says.services_n, 1);
+    return says.services[0].runs_in;
+}
+
+/* ---- stories ---- */
+
+/* A runs it, B stands by. */
+static struct clusters *begin_with(uint64_t seed, const char *services)
+{
+    struct clusters *w = clusters_new(2, seed);
+
+    w->runs = true;
+    clusters_join(w, A, B, NULL, NULL);
+    clusters_run(w, 3 * KITH_SEC);
+    clusters_apply_busy(w, A, "shop-api", 80);
+    clusters_apply_busy(w, A, "other", 81);
+    assert_true(set_key(w, A, "shop/first", 1));
+    assert_true(set_key(w, A, "else/first", 1));
+    stand_by(w, B, "a");
+    offer(w, A, "b", services);
+    clusters_run(w, 5 * KITH_SEC);
+    assert_int_equal(realm_of(w, A).phase, REALM_PHASE_ACTIVE);
+    assert_int_equal(realm_of(w, B).phase, REALM_PHASE_STANDBY);
+    assert_true(realm_of(w, A).equal);
+    assert_true(realm_of(w, B).equal);
+    return w;
+}
+
+static struct clusters *begin(uint64_t seed)
+{
+    return begin_with(seed, "shop-*");
+}
+
+/* How long until it runs there; it never runs in both. */
+static kith_time until_runs(struct clusters *w, unsigned at, kith_time within_us)
+{
+    kith_time began_us = w->now_us;
+
+    while (!clusters_running(w, at, "shop-api") && w->now_us < began_us + within_us) {
+        clusters_run(w, 10 * KITH_MS);
+        assert_false(clusters_running(w, A, "shop-api") && clusters_running(w, B, "shop-api"));
+    }
+    assert_int_equal(clusters_running(w, at, "shop-api"), 1);
+    return w->now_us - began_us;
+}
+
+/* The same while the other one cannot be told. */
+static void until_runs_beside(struct clusters *w, unsigned at, kith_time within_us)
+{
+    kith_time began_us = w->now_us;
+
+    while (!clusters_running(w, at, "shop-api") && w->now_us < began_us + within_us)
+        clusters_run(w, 10 * KITH_MS);
+    assert_int_equal(clusters_running(w, at, "shop-api"), 1);
+}
+
+static void who_stands_by_has_a_copy(void **state)
+{
+    struct clusters *w = begin(1);
+
+    (void)state;
+    assert_int_equal(get_key(w, B, "shop/first"), 1);
+    assert_int_equal(get_key(w, B, "else/first"), UINT32_MAX);
+    assert_int_equal(clusters_running(w, A, "shop-api"), 1);
+    assert_int_equal(clusters_running(w, B, "shop-api"), 0);
+    assert_int_equal(runs_in(w, A, "shop-api").len, 0);
+    assert_true(bytes_equal_str(runs_in(w, B, "shop-api"), "a"));
+    assert_false(set_key(w, B, "shop/first", 2));
+    assert_true(set_key(w, A, "shop/first", 2));
+    clusters_run(w, 500 * KITH_MS);
+    assert_int_equal(get_key(w, B, "shop/first"), 2);
+    clusters_free(w);
+}
+
+/* A key is written each 50 ms, to whoever takes it; what was answered is there afterwards, and both never run. */
+static void a_planned_takeover_loses_nothing(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 10; seed < 16; seed++) {
+        struct clusters *w = begin(seed);
+        unsigned at = A, n = 0, refused = 0;
+        char key[32];
+
+        for (unsigned round = 0; round < 3; round++) {
+            unsigned to = at == A ? B : A;
+
+            assert_int_equal(take(w, at, false), WIRE_FAILED);
+            assert_int_equal(take(w, to, true), WIRE_FAILED); /* the other one lives */
+            assert_int_equal(take(w, to, false), WIRE_DONE);
+            kith_time began_us = w->now_us;
+
+            while (!clusters_running(w, to, "shop-api") && w->now_us < began_us + 30 * KITH_SEC) {
+                snprintf(key, sizeof(key), "shop/%u", n);
+                if (set_key(w, at, key, n) || set_key(w, to, key, n))
+                    n++;
+                else
+                    refused++;
+                clusters_run(w, 50 * KITH_MS);
+                assert_false(clusters_running(w, A, "shop-api") &&
+                             clusters_running(w, B, "shop-api"));
+            }
+            assert_in_range(w->now_us - began_us, 0, 5 * KITH_SEC);
+            at = to;
+        }
+        assert_true(n && refused);
+        clusters_run(w, 5 * KITH_SEC);
+        for (unsigned i = 0; i < n; i++) {
+            snprintf(key, sizeof(key), "shop/%u", i);
+            assert_int_equal(get_key(w, A, key), i);
+            assert_int_equal(get_key(w, B, key), i);
+        }
+        assert_int_equal(conflicts(w, A, NULL, NULL) + conflicts(w, B, NULL, NULL), 0);
+        assert_int_equal(clusters_running(w, A, "other"), 1);
+        clusters_free(w);
+    }
+}
+
+/* The other side lives after all: it stops when it hears of it, and what it wrote is kept beside. */
+static void the_lost_one_lives(void **state)
+{
+    struct clusters *w = begin(20);
+
+    (void)state;
+    assert_true(set_key(w, A, "shop/old", 5));
+    clusters_run(w, 10 * KITH_SEC);
+    clusters_cut(w, A, B, true);
+    clusters_run(w, 10 * KITH_SEC);
+    assert_true(set_key(w, A, "shop/first", 7));
+    assert_true(set_key(w, A, "shop/late", 8));
+    assert_int_equal(take(w, B, false), WIRE_FAILED);
+    assert_int_equal(take(w, B, true), WIRE_DONE);
+    clusters_run(w, 5 * KITH_SEC);
+    assert_int_equal(clusters_running(w, B, "shop-api"), 1);
+    assert_int_equal(clusters_running(w, A, "shop-api"), 1); /* nobody can tell it */
+    assert_true(set_key(w, B, "shop/first", 9));
+    assert_true(set_key(w, B, "shop/old", 6));
+    clusters_cut(w, A, B, false);
+    clusters_run(w, 10 * KITH_SEC);
+    assert_int_equal(clusters_running(w, A, "shop-api"), 0);
+    assert_int_equal(clusters_running(w, B, "shop-api"), 1);
+    for (unsigned at = A; at <= B; at++) {
+        assert_int_equal(get_key(w, at, "shop/first"), 9);
+        assert_int_equal(get_key(w, at, "shop/old"), 6);
+        assert_int_equal(get_key(w, at, "shop/late"), UINT32_MAX);
+        assert_true(realm_of(w, at).equal);
+    }
+    char kept[32] = "";
+
+    assert_int_equal(conflicts(w, A, "shop/late", kept), 2);
+    assert_string_equal(kept, "8");
+    assert_int_equal(conflicts(w, B, NULL, NULL), 0);
+    assert_int_equal(take(w, A, false), WIRE_DONE); /* and back */
+    until_runs(w, A, 30 * KITH_SEC);
+    clusters_free(w);
+}
+
+static uint64_t until_fenced(struct clusters *w, unsigned at)
+{
+    for (unsigned i = 0; i < 3000 && !clusters_fence(w, at, "shop-one"); i++)
+        clusters_run(w, 10 * KITH_MS);
+    assert_int_not_equal(clusters_fence(w, at, "shop-one"), 0);
+    return clusters_fence(w, at, "shop-one");
+}
+
+/* Whoever keeps to the highest one heeds who is active, though B's clock is an hour late. */
+static void fencing_numbers_rise(void **state)
+{
+    struct clusters *w = begin(25);
+    uint64_t last;
+
+    (void)state;
+    w->late[B] = KITH_HOUR;
+    clusters_apply_fenced(w, A, "shop-one");
+    last = until_fenced(w, A);
+    for (unsigned round = 0; round < 4; round++) {
+        unsigned to = round % 2 ? A : B;
+
+        clusters_run(w, 5 * KITH_SEC);
+        assert_int_equal(take(w, to, false), WIRE_DONE);
+        uint64_t now = until_fenced(w, to);
+
+        assert_true(now > last && now < 1ull << 53);
+        last = now;
+    }
+    clusters_run(w, 5 * KITH_SEC);
+    clusters_cut(w, A, B, true);
+    clusters_run(w, 10 * KITH_SEC);
+    assert_int_equal(take(w, B, true), WIRE_DONE);
+    last = until_fenced(w, B);
+    clusters_change(w, A, COMMAND_KIND_RESTART, "shop-one"); /* it has not heard of it */
+    clusters_run(w, 20 * KITH_SEC);
+    assert_true(until_fenced(w, A) < last);
+    clusters_free(w);
+}
+
+/* Writes that never cease do not make two clusters differ: what one had a moment ago is what the other one has. */
+static void load_does_not_make_them_differ(void **state)
+{
+    struct clusters *w = begin(26);
+
+    (void)state;
+    for (unsigned n = 0; n < 10000; n++) {
+        assert_true(set_key(w, A, "shop/busy", n));
+        clusters_run(w, KITH_MS);
+        if (n % 100 == 99) {
+            assert_true(realm_of(w, A).equal);
+            assert_true(realm_of(w, B).equal);
+        }
+    }
+    clusters_free(w);
+}
+
+static bool is_told(struct clusters *w, unsigned at)
+{
+    struct alert_list list = {0};
+    struct wire_error err;
+    struct buf out = {0};
+    uint32_t i = 0;
+
+    get_alerts_encode(&out, &(struct get_alerts){0});
+    clusters_ask(w, at, WIRE_GET_ALERTS, &out);
+    buf_deinit(&out);
+    assert_int_equal(w->all[at].reply_kind, WIRE_ALERT_LIST);
+    assert_int_equal(alert_list_decode(&list, buf_bytes(&w->all[at].reply), &w->mem, &err), 0);
+    while (i < list.alerts_n && !bytes_equal_str(list.alerts[i].rule, "standby-behind"))
+        i++;
+    return i < list.alerts_n && bytes_equal_str(list.alerts[i].subject, "shop");
+}
+
+static void people_are_told_when_they_differ_for_long(void **state)
+{
+    struct clusters *w = begin(27);
+
+    (void)state;
+    w->busy[A] = w->busy[B] = 1; /* samples come */
+    clusters_cut(w, A, B, true);
+    clusters_run(w, 4 * KITH_MIN);
+    assert_false(is_told(w, A) || is_told(w, B));
+    clusters_run(w, 2 * KITH_MIN);
+    assert_true(is_told(w, A) && is_told(w, B));
+    clusters_cut(w, A, B, false);
+    clusters_run(w, 30 * KITH_SEC);
+    assert_false(is_told(w, A) || is_told(w, B));
+    clusters_free(w);
+}
+
+static uint32_t drill(struct clusters *w, unsigned at, kith_time for_us)
+{
+    struct buf out = {0};
+
+    take_realm_encode(
+        &out, &(struct take_realm){.name = bytes_str("shop"), .drill_ms = for_us / KITH_MS});
+    clusters_ask(w, at, WIRE_TAKE_REALM, &out);
+    buf_deinit(&out);
+    return w->all[at].reply_kind;
+}
+
+/* All of it runs in B for a minute, by other names and with a copy of the keys, while A goes on. */
+static void run_drill(const char *services)
+{
+    struct clusters *w = begin_with(28, services);
+
+    clusters_apply_user(w, A, "shop-web", "shop-api", "${endpoint.shop-api}");
+    clusters_run(w, 5 * KITH_SEC);
+    assert_int_equal(drill(w, A, KITH_MIN), WIRE_FAILED);
+    assert_int_equal(drill(w, B, 25 * KITH_HOUR), WIRE_FAILED);
+    assert_int_equal(drill(w, B, KITH_MIN), WIRE_CHANGED);
+    clusters_run(w, 10 * KITH_SEC);
+    assert_int_equal(clusters_running(w, B, "drill-shop-api"), 1);
+    assert_int_equal(clusters_running(w, B, "drill-shop-web"), 1);
+    assert_string_equal(clusters_value(w, B, "drill-shop-web"), "10.0.1.1:80");
+    assert_int_equal(clusters_running(w, B, "shop-api"), 0);
+    assert_int_equal(clusters_running(w, A, "shop-api"), 1);
+    assert_int_equal(get_key(w, B, "drill/shop/first"), 1);
+    assert_true(set_key(w, B, "drill/shop/first", 2));
+    assert_true(set_key(w, A, "shop/first", 3));
+    clusters_run(w, 5 * KITH_SEC);
+    assert_true(realm_of(w, A).equal && realm_of(w, B).equal);
+    assert_int_equal(get_key(w, B, "shop/first"), 3);
+    assert_true(bytes_starts(realm_of(w, B).drill, bytes_str("in progress: all healthy after ")));
+    clusters_run(w, KITH_MIN);
+    assert_int_equal(clusters_running(w, B, "drill-shop-api"), 0);
+    assert_int_equal(clusters_running(w, B, "drill-shop-web"), 0);
+    assert_int_equal(get_key(w, B, "drill/shop/first"), UINT32_MAX);
+    assert_true(bytes_starts(realm_of(w, B).drill, bytes_str("all healthy after ")));
+    assert_int_equal(drill(w, B, KITH_MIN), WIRE_CHANGED); /* and a takeover in the middle of one */
+    clusters_run(w, 5 * KITH_SEC);
+    assert_int_equal(take(w, B, false), WIRE_DONE);
+    until_runs(w, B, 30 * KITH_SEC);
+    clusters_run(w, 10 * KITH_SEC);
+    assert_int_equal(clusters_running(w, B, "drill-shop-api"), 0);
+    clusters_free(w);
+}
+
+static void a_drill_starts_all_of_it_beside(void **state)
+{
+    (void)state;
+    run_drill("shop-*");
+    run_drill("*"); /* which the drill's own names fit, too */
+}
+
+/* The bridge is cut in the middle: whoever ran it does so again, unless it had been handed over. */
+static void a_cut_takeover_has_one_active(void **state)
+{
+    (void)state;
+    for (unsigned k = 0; k < 40; k++) {
+        struct clusters *w = begin(30 + k);
+
+        assert_int_equal(take(w, B, false), WIRE_DONE);
+        clusters_run(w, k * 50 * KITH_MS);
+        clusters_cut(w, A, B, true);
+        for (unsigned i = 0; i < 200; i++) {
+            clusters_run(w, 100 * KITH_MS);
+            assert_false(clusters_running(w, A, "shop-api") && clusters_running(w, B, "shop-api"));
+        }
+        clusters_cut(w, A, B, false);
+        clusters_run(w, 15 * KITH_SEC);
+        if (clusters_running(
+                w, A, "shop-api")) { /* it is not taken over when nobody thinks of it any more */
+            assert_int_equal(realm_of(w, B).phase, REALM_PHASE_STANDBY);
+            assert_int_not_equal(realm_of(w, B).why.len, 0);
+            assert_int_equal(take(w, B, false), WIRE_DONE);
+        }
+        until_runs(w, B, 30 * KITH_SEC);
+        assert_int_equal(realm_of(w, B).why.len, 0);
+        clusters_free(w);
+    }
+}
+
+/* A's rule keeps some of it there: B has no whole copy, cannot take over, and what A has stays when the rule ends. */
+static void who_has_no_whole_copy_cannot_take_over(void **state)
+{
+    struct clusters *w = begin(81);
+
+    (void)state;
+    assert_int_equal(drill(w, B, KITH_HOUR), WIRE_CHANGED);
+    clusters_run(w, 10 * KITH_SEC);
+    assert_int_equal(clusters_running(w, B, "drill-shop-api"), 1);
+    clusters_stay(w, A, "shop-*", "EU");
+    clusters_run(w, 20 * KITH_SEC);
+    assert_int_equal(clusters_running(w, B, "drill-shop-api"),
+                     0); /* nor does it stay there in a drill */
+    assert_int_equal(get_key(w, B, "drill/shop/first"), UINT32_MAX);
+    for (unsigned at = A; at <= B; at++) {
+        assert_false(realm_of(w, at).equal);
+        assert_int_not_equal(realm_of(w, at).why.len, 0);
+    }
+    assert_int_equal(take(w, B, false), WIRE_FAILED);
+    clusters_cut(w, A, B, true);
+    clusters_run(w, 10 * KITH_SEC);
+    assert_int_equal(take(w, B, true), WIRE_FAILED);
+    clusters_cut(w, A, B, false);
+    clusters_run(w, 10 * KITH_SEC);
+    clusters_place(w, B, "EU/NL", /* forged= */ false);
+    clusters_run(w, 30 * KITH_SEC);
+    assert_true(realm_of(w, A).equal && realm_of(w, B).equal);
+    assert_int_equal(clusters_running(w, A, "shop-api"), 1);
+    assert_int_equal(take(w, B, false), WIRE_DONE);
+    until_runs(w, B, 30 * KITH_SEC);
+    assert_int_equal(get_key(w, B, "shop/first"), 1);
+    clusters_free(w);
+}
+
+/* Some 1,000 keys a second are written when the bridge is cut: what is missing after a takeover is of the last 2 s. */
+static void little_is_lost(void **state)
+{
+    struct clusters *w = begin(80);
+    char key[32];
+    unsigned n = 0, missing = 0;
+
+    (void)state;
+    for (; n < 5000; n++) {
+        snprintf(key, sizeof(key), "shop/%u", n);
+        assert_true(set_key(w, A, key, n));
+        clusters_run(w, KITH_MS);
+    }
+    clusters_cut(w, A, B, true);
+    clusters_run(w, 10 * KITH_SEC);
+    assert_int_equal(take(w, B, true), WIRE_DONE);
+    until_runs_beside(w, B, 5 * KITH_SEC);
+    for (unsigned i = 0; i < n; i++) {
+        snprintf(key, sizeof(key), "shop/%u", i);
+        missing += get_key(w, B, key) != i;
+    }
+    print_message("%u of %u keys are missing\n", missing, n);
+    assert_in_range(missing, 0, 2000);
+    clusters_free(w);
+}
+
+#define KEYS    12000u
+#define CHANGES 10000u
+
+/* A is away for 10,000 changes: then these travel, and not the rest. */
+static void only_the_difference_travels(void **state)
+{
+    struct clusters *w = begin(90);
+    char key[64];
+
+    (void)state;
+    for (unsigned i = 0; i < KEYS; i++) {
+        snprintf(key, sizeof(key), "shop/some-long-name-of-a-customer-%05u", i);
+        assert_true(set_key(w, A, key, i));
+    }
+    clusters_run(w, 20 * KITH_SEC);
+    assert_true(realm_of(w, B).equal);
+    assert_int_equal(take(w, B, false), WIRE_DONE);
+    until_runs(w, B, 30 * KITH_SEC);
+    clusters_run(w, 5 * KITH_SEC);
+    clusters_cut(w, A, B, true);
+    for (unsigned i = 0; i < CHANGES; i++) {
+        snprintf(key, sizeof(key), "shop/some-long-name-of-a-customer-%05u", i % 1000);
+        assert_true(set_key(w, B, key, i));
+    }
+    clusters_run(w, 10 * KITH_SEC);
+    uint64_t bytes = w->all[B].bytes;
+
+    clusters_cut(w, A, B, false);
+    clusters_run(w, 20 * KITH_SEC);
+    assert_true(realm_of(w, A).equal);
+    print_message("%u keys, of which 1,000 changed: %llu bytes\n", KEYS,
+                  (unsigned long long)(w->all[B].bytes - bytes));
+    assert_in_range(w->all[B].bytes - bytes, 1, 400000);
+    assert_int_equal(take(w, A, false), WIRE_DONE);
+    until_runs(w, A, 30 * KITH_SEC);
+    assert_int_equal(get_key(w, A, "shop/some-long-name-of-a-customer-00999"), CHANGES - 1);
+    clusters_free(w);
+}
+
+/* The answer's kind. */
+static uint32_t ask_about(struct clusters *w, unsigned at, enum wire_kind kind, const void *request)
+{
+    struct buf out = {0};
+
+    wire_encode(&out, frame_kind(kind)->type, request);
+    clusters_ask(w, at, kind, &out);
+    buf_deinit(&out);
+    return w->all[at].reply_kind;
+}
+
+static bool put_role(struct clusters *w, unsigned at, const char *name)
+{
+    struct role_row role = {.name = bytes_str(name)};
+
+    return ask_about(w, at, WIRE_PUT_ROLES, &(struct put_roles){.roles = &role, .roles_n = 1}) ==
+           WIRE_DONE;
+}
+
+static bool has_role(struct clusters *w, unsigned at, const char *name)
+{
+    return ask_about(w, at, WIRE_GET_ROLES, &(struct get_roles){bytes_str(name)}) == WIRE_ROLE_LIST;
+}
+
+static bool offer_roles(struct clusters *w, const char *pattern)
+{
+    struct bytes roles = bytes_str(pattern);
+    struct put_realm request = {bytes_str("people"), bytes_str("b"), .roles = &roles, .roles_n = 1};
+
+    return ask_about(w, A, WIRE_PUT_REALM, &request) == WIRE_DONE;
+}
+
+static void only_the_roles_of_the_realm_are_copied(void **state)
+{
+    struct clusters *w = begin(1);
+    struct put_realm accept = {bytes_str("people"), bytes_str("a"), .stands_by = true};
+
+    (void)state;
+    assert_true(put_role(w, A, "analyst") && put_role(w, A, "anonymous") && put_role(w, A, "ci"));
+    assert_true(put_role(w, B, "auditor"));
+    assert_false(offer_roles(w, "anonymous") || offer_roles(w, "admin") || offer_roles(w, "a*b") ||
+                 offer_roles(w, "bridge:a"));
+    assert_true(offer_roles(w, "a*"));
+    assert_int_equal(ask_about(w, B, WIRE_PUT_REALM, &accept), WIRE_DONE);
+    clusters_run(w, 3 * KITH_SEC);
+    assert_true(has_role(w, B, "auditor") &&
+                !has_role(w, B, "analyst")); /* its own is in the way */
+    assert_int_equal(
+        ask_about(w, B, WIRE_DROP_ROLE, &(struct drop_role){.name = bytes_str("auditor")}),
+        WIRE_DONE);
+    clusters_run(w, 5 * KITH_SEC);
+    assert_true(has_role(w, B, "analyst"));
+    assert_false(has_role(w, B, "anonymous") || has_role(w, B, "ci") || put_role(w, B, "analyst"));
+    assert_true(put_role(w, B, "anonymous"));
+    clusters_free(w);
+}
+
+static void a_takeover_stops_nothing_that_cannot_start_here(void **state)
+{
+    (void)state;
+    struct clusters *w = clusters_new(2, 1);
+
+    w->runs = true;
+    clusters_join(w, A, B, NULL, NULL);
+    clusters_run(w, 3 * KITH_SEC);
+    clusters_apply_fenced(w, A, "db");
+    clusters_apply_user(w, A, "shop-web", "db", "1");
+    stand_by(w, B, "a");
+    offer(w, A, "b", "shop-*");
+    clusters_run(w, 10 * KITH_SEC);
+    assert_int_equal(take(w, B, /* lost= */ false), WIRE_FAILED);
+    clusters_run(w, 10 * KITH_SEC);
+    assert_int_equal(clusters_running(w, A, "shop-web"), 1);
+    clusters_apply_fenced(w, B, "db");
+    assert_int_equal(take(w, B, /* lost= */ false), WIRE_DONE);
+    clusters_run(w, 20 * KITH_SEC);
+    assert_int_equal(clusters_running(w, A, "shop-web"), 0);
+    assert_int_equal(clusters_running(w, B, "shop-web"), 1);
+    clusters_free(w);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(who_stands_by_has_a_copy),
+        cmocka_unit_test(a_planned_takeover_loses_nothing),
+        cmocka_unit_test(the_lost_one_lives),
+        cmocka_unit_test(fencing_numbers_rise),
+        cmocka_unit_test(load_does_not_make_them_differ),
+        cmocka_unit_test(people_are_told_when_they_differ_for_long),
+        cmocka_unit_test(a_drill_starts_all_of_it_beside),
+        cmocka_unit_test(a_cut_takeover_has_one_active),
+        cmocka_unit_test(who_has_no_whole_copy_cannot_take_over),
+        cmocka_unit_test(little_is_lost),
+        cmocka_unit_test(only_the_difference_travels),
+        cmocka_unit_test(only_the_roles_of_the_realm_are_copied),
+        cmocka_unit_test(a_takeover_stops_nothing_that_cannot_start_here),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,66 @@
+#ifndef KITH_TEST_LOADING_H
+#define KITH_TEST_LOADING_H
+/* A project in /app with one Compose file, a few other files, and a few variables. */
+#include "formats/compose/project.h"
+
+#include "test.h"
+
+#include <errno.h>
+#include <string.h>
+
+struct loading {
+    struct arena mem;
+    struct compose_context c;
+    struct compose_project project;
+    const char *text;
+};
+
+static inline const char *loading_file(const struct loading *l, const char *path)
+{
+    if (strcmp(path, "/app/compose.yaml") == 0)
+        return l->text;
+    if (strcmp(path, "/app/web.env") == 0)
+        return "# of web\nexport COLOUR='dark $BLUE'\nSIZE=\"${TAG}\" \nSHAPE=round # or so\nALONE\n";
+    return strcmp(path, "/app/a.conf") == 0 || strcmp(path, "/app/data/b.conf") == 0 ? "text"
+                                                                                     : NULL;
+}
+
+static inline int loading_read(void *arg, const char *path, struct buf *ret)
+{
+    if (!loading_file(arg, path))
+        return -ENOENT;
+    buf_str(ret, loading_file(arg, path));
+    return 0;
+}
+
+static inline enum compose_file_type loading_type(void *arg, const char *path)
+{
+    if (strcmp(path, "/app/data") == 0 || strcmp(path, "/app/static") == 0)
+        return COMPOSE_DIRECTORY;
+    return loading_file(arg, path) ? COMPOSE_REGULAR : COMPOSE_ABSENT;
+}
+
+static inline bool loading_begin(struct loading *l, const char *text)
+{
+    struct compose_options options = {
+        .files = {loading_read, loading_type, l},
+        .working_directory = "/app",
+        .environment = (const char *const[]){"TAG=1.25", "HOME=/home/ada", "EMPTY=", NULL}};
+
+    *l = (struct loading){.c.mem = &l->mem, .text = text};
+    return compose_load(&l->project, &l->c, &options);
+}
+
+static inline void loading_end(struct loading *l)
+{
+    compose_context_deinit(&l->c);
+    arena_deinit(&l->mem);
+}
+
+static inline void assert_contains(const char *text, const char *part)
+{
+    if (!strstr(text, part))
+        fail_msg("there is no \"%s\" in\n%s", part, text);
+}
+
+#endif

@@ -1,0 +1,498 @@
+#include "formats/compose/translate.h"
+
+#include "formats/compose/flat.h"
+#include "formats/compose/key_table.h"
+#include "formats/compose/model_json.h"
+#include "lib/base/name_syntax.h"
+#include "loading.h"
+
+#include <signal.h>
+#include <stdio.h>
+
+#define DIGEST "sha256:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
+
+static struct loading l;
+static struct translated result;
+
+static const struct service_spec *translate(const char *text, struct translate_options options)
+{
+    loading_end(&l);
+    if (!loading_begin(&l, text) || !compose_translate(&result, &l.c, &l.project, &options))
+        fail_msg("%s", buf_cstr(&l.c.errors));
+    return result.specs;
+}
+
+static const struct service_spec *plain(const char *text)
+{
+    return translate(text, (struct translate_options){0});
+}
+
+static void refuse(const char *text, struct translate_options options, const char *expected)
+{
+    loading_end(&l);
+    assert_false(loading_begin(&l, text) && compose_translate(&result, &l.c, &l.project, &options));
+    assert_contains(buf_cstr(&l.c.errors), expected);
+}
+
+static void assert_text(struct bytes got, const char *expected)
+{
+    assert_string_equal(arena_str(&l.mem, got), expected);
+}
+
+static void assert_note(const char *part)
+{
+    const struct tree *note;
+
+    TREE_EACH (note, result.notes) {
+        if (strstr(note->key, part))
+            return;
+    }
+    fail_msg("no note has \"%s\"", part);
+}
+
+static const char *local_path(const struct mount_spec *mount)
+{
+    for (const struct local_mount *m = result.local; m; m = m->next) {
+        if (m->mount == mount)
+            return m->path;
+    }
+    return "";
+}
+
+static void passwords_are_only_in_the_bundle(void **state)
+{
+    (void)state;
+    const struct service_spec *spec = plain("services:\n"
+                                            "  My_DB:\n"
+                                            "    image: db\n"
+                                            "    entrypoint: start --key hunter2\n"
+                                            "    command: [--password, hunter2]\n"
+                                            "    environment: {Z: hunter2, A: '', UNSET: }\n"
+                                            "    healthcheck: {test: ping hunter2}\n"
+                                            "    secrets: [{source: s, uid: '7', mode: 0400}]\n"
+                                            "    configs: [c]\n"
+                                            "secrets: {s: {file: a.conf}}\n"
+                                            "configs: {c: {content: hunter2}}\n");
+    const struct bundle *bundle = result.bundles;
+    struct buf encoded = {0};
+
+    service_spec_encode(&encoded, spec);
+    assert_null(memmem(encoded.data, encoded.len, "hunter2", 7));
+    buf_deinit(&encoded);
+    assert_text(spec->name, "app-my-db");
+    assert_text(spec->stack.service, "My_DB");
+    assert_int_equal(bundle->env_n, 2);
+    assert_text(bundle->env[1].value, "hunter2");
+    assert_int_equal(bundle->entrypoint_n + bundle->command_n + bundle->healthcheck_n, 3 + 2 + 3);
+    assert_text(spec->container.mounts[0].at, "/run/secrets/s");
+    assert_int_equal(spec->container.mounts[0].mode, 0400);
+    assert_true(bytes_equal(spec->container.mounts[1].secret, bundle->files[1].name));
+    assert_text(bundle->files[0].value, "text");
+}
+
+static void local_paths_become_content_or_volumes(void **state)
+{
+    (void)state;
+    const struct service_spec *specs = plain(
+        "services:\n"
+        "  a:\n"
+        "    image: a\n"
+        "    volumes: [./a.conf:/a, './static:/s:ro', './data:/d:ro', ./new/x:/n, '/srv:/h:ro',\n"
+        "              ./data/b.conf:/b, ~/y:/y, ../up:/u]\n"
+        "  b: {image: b, volumes: [./data:/data]}\n");
+    const struct mount_spec *m = specs[0].container.mounts;
+
+    assert_int_equal(m[0].kind, MOUNT_KIND_CONTENT);
+    assert_string_equal(local_path(&m[0]), "/app/a.conf");
+    assert_int_equal(m[1].kind, MOUNT_KIND_CONTENT);
+    assert_int_equal(m[2].kind, MOUNT_KIND_VOLUME); /* b writes to it */
+    assert_text(m[2].volume, "app_dir.data");
+    assert_text(specs[1].container.mounts[0].volume, "app_dir.data");
+    assert_text(m[3].volume, "app_dir.new.x");
+    assert_string_equal(local_path(&m[3]), "");
+    assert_int_equal(m[4].kind, MOUNT_KIND_HOST);
+    assert_text(m[5].subpath, "b.conf");
+    assert_string_equal(local_path(&m[5]), "/app/data");
+    assert_text(m[6].volume, "app_home.y");
+    assert_text(m[7].volume, "app_up1.up");
+    assert_int_equal(specs[0].data, DATA_KIND_CACHE);
+    assert_int_equal(plain("services: {a: {image: a, volumes: [/srv:/h]}}")->data, DATA_KIND_STATE);
+}
+
+static void volumes_are_named_as_in_docker(void **state)
+{
+    (void)state;
+    const struct service_spec *specs =
+        plain("services:\n"
+              "  reader: {image: a, volumes_from: ['writer:ro']}\n"
+              "  writer: {image: a, volumes: [/out, own:/own, old:/old, nfs:/nfs, each:/each]}\n"
+              "volumes:\n"
+              "  own:\n"
+              "  old: {external: true}\n"
+              "  nfs: {driver_opts: {type: nfs, o: addr=10.0.0.1, device: ':/x'}}\n"
+              "  each: {x-kith: {per_replica: true}}\n");
+    const struct mount_spec *m = specs[1].container.mounts;
+
+    assert_int_equal(m[0].kind, MOUNT_KIND_VOLUME);
+    assert_true(bytes_equal(specs[0].container.mounts[0].volume, m[0].volume));
+    assert_true(specs[0].container.mounts[0].read_only && !m[0].read_only);
+    assert_text(m[1].volume, "app_own");
+    assert_text(m[2].volume, "old");
+    assert_true(m[2].must_exist);
+    assert_int_equal(m[3].kind, MOUNT_KIND_DEVICE);
+    assert_int_equal(m[4].kind, MOUNT_KIND_SLOT);
+}
+
+static void the_image_gives_defaults(void **state)
+{
+    (void)state;
+    struct bytes test[] = {bytes_str("CMD-SHELL"), bytes_str("ping ${X}")};
+    struct bytes volumes[] = {bytes_str("/data/"), bytes_str("/given")},
+                 port = bytes_str("5432/tcp");
+    struct image_facts image = {.reference = bytes_str("db"),
+                                .digest = bytes_str(DIGEST),
+                                .stop_signal = bytes_str("SIGINT"),
+                                .test = test,
+                                .test_n = 2,
+                                .interval_ms = 7000,
+                                .retries = 9,
+                                .volumes = volumes,
+                                .volumes_n = 2,
+                                .ports = &port,
+                                .ports_n = 1};
+    struct translate_options options = {.images = &image, .images_n = 1};
+    const struct service_spec *spec =
+        translate("services: {db: {image: db, tmpfs: /given, healthcheck: {retries: 2}}}", options);
+
+    assert_text(spec->container.digest, DIGEST);
+    assert_int_equal(spec->stop.signal, SIGINT);
+    assert_text(spec->check.argv[2], "ping ${$}{X}");
+    assert_int_equal(spec->check.every_ms, 7000);
+    assert_int_equal(spec->check.fail, 2);
+    assert_int_equal(spec->ports[0].inside, 5432);
+    assert_int_equal(spec->container.mounts_n, 2);
+    assert_text(spec->container.mounts[1].at, "/data");
+    assert_int_equal(spec->data, DATA_KIND_STATE);
+    assert_note("x-kith: {data: cache}");
+    assert_int_equal(translate("services: {db: {image: db, x-kith: {data: cache}}}", options)->data,
+                     DATA_KIND_CACHE);
+    refuse("services:\n  db: {image: db, healthcheck: {disable: true}}\n"
+           "  app: {image: db, depends_on: {db: {condition: service_healthy}}}",
+           options, "compose.yaml:3:33: app waits for db to be healthy");
+}
+
+static void ports_are_merged_and_remapped(void **state)
+{
+    (void)state;
+    const char *text =
+        "services: {a: {image: a, ports: ['7000-7002:80-82/udp', '127.0.0.1:8080:80', 90]}}";
+    const struct published_port *p = plain(text)->network.publish;
+
+    assert_int_equal(result.specs->network.publish_n, 3);
+    assert_true(p[0].port == 7000 && p[0].more == 2 && p[0].protocol == PORT_PROTOCOL_UDP);
+    assert_text(p[1].address, "127.0.0.1");
+    p = translate(text,
+                  (struct translate_options){.publish = {(const char *[]){"+100", "8080=1"}, 2}})
+            ->network.publish;
+    assert_true(p[0].port == 7100 && p[1].port == 1 && p[2].port == 0);
+    refuse(text, (struct translate_options){.publish = {(const char *[]){"81=1"}, 1}},
+           "matches no");
+}
+
+static void logging_options_set_the_retention(void **state)
+{
+    (void)state;
+    const struct service_spec *s =
+        plain("services:\n"
+              "  a: {image: a, logging: {options: {max-size: 10m, max-file: '3', tag: x}}}\n"
+              "  b: {image: a, logging: {driver: local, options: {max-size: 1.5g}}}\n"
+              "  c: {image: a, logging: {driver: none}}\n"
+              "  d: {image: a, logging: {options: {max-size: 1k}}, x-kith: {logs: {age: 7d}}}\n");
+
+    assert_int_equal(s[0].logs.size_bytes, 30000000);
+    assert_int_equal(s[1].logs.size_bytes, 7500000000);
+    assert_true(s[2].logs.local && !s[2].logs.size_bytes && !s[0].logs.local);
+    assert_true(s[3].logs.size_bytes == 65536 && s[3].logs.age_us == 7 * 24 * KITH_HOUR);
+    refuse("services: {a: {image: a, logging: {options: {max-size: big}}}}",
+           (struct translate_options){0}, "max-size must be a size");
+    refuse("services: {a: {image: a, logging: {options: {max-file: 0}}}}",
+           (struct translate_options){0}, "max-file must be a number");
+}
+
+static void restart_policies_are_dockers(void **state)
+{
+    (void)state;
+    const struct service_spec *s = plain(
+        "services:\n"
+        "  a: {image: a}\n"
+        "  b: {image: a, restart: unless-stopped, depends_on: {a: {condition: service_completed_successfully}}}\n"
+        "  c: {image: a, restart: 'on-failure:3'}\n");
+
+    assert_true(s[0].on_exit == ON_EXIT_NEVER && s[0].rollback_ms == UINT32_MAX);
+    assert_true(s[1].on_exit == ON_EXIT_RESTART &&
+                s[1].depends_on[0].condition == START_CONDITION_COMPLETED);
+    assert_true(s[2].on_exit == ON_EXIT_ON_FAILURE && s[2].restart.max == 3);
+}
+
+static void refusals_name_the_key_and_can_be_ignored(void **state)
+{
+    (void)state;
+    static const char *const cases[][2] = {
+        {"build: .", "build"},
+        {"volumes: [/var/run/docker.sock:/s]", "volumes.source"},
+        {"networks: {default: {ipv4_address: 10.0.0.1}}", "networks.ipv4_address"},
+        {"logging: {driver: gelf}", "logging.driver"},
+        {"security_opt: [seccomp=x.json]", "security_opt"},
+        {"deploy: {placement: {constraints: [node.id == 1]}}", "deploy.placement.constraints"},
+    };
+
+    for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
+        char text[200], hint[100];
+
+        snprintf(text, sizeof(text), "services: {a: {image: a, %s}}", cases[i][0]);
+        snprintf(hint, sizeof(hint), "(--ignore %s ", cases[i][1]);
+        refuse(text, (struct translate_options){0}, hint);
+        translate(text, (struct translate_options){.ignore = {&cases[i][1], 1}});
+        assert_note("is ignored");
+    }
+    refuse("services: {a_b: {image: a}, a-b: {image: a}}", (struct translate_options){0},
+           "both be called");
+    refuse("services: {a: {image: a, x-kith: {cuont: 2}}}", (struct translate_options){0},
+           ":1:35: x-kith:");
+    assert_int_equal(plain("services: {a: {image: a, x-kith: {priority: 7}}}")->priority, 7);
+    (void)plain("services: {a: {image: a, x-kiht: {priority: 7}, x-logging: {}}}");
+    assert_non_null(strstr(buf_cstr(&l.c.warnings), "x-kiht is ignored; did you mean x-kith?"));
+    assert_null(strstr(buf_cstr(&l.c.warnings), "x-logging"));
+    refuse("services: {a: {image: a, x_kith: {priority: 7}}}", (struct translate_options){0},
+           "did you mean x-kith?");
+}
+
+static void an_ingress_name_implies_the_mesh(void **state)
+{
+    (void)state;
+    const struct mesh_spec *m =
+        &plain("services: {a: {image: a, expose: [8000], x-kith: {ingress: shop.example}}}")->mesh;
+
+    assert_int_equal(m->kind, MESH_KIND_HTTP);
+    assert_text(m->port, "p8000");
+    assert_text(m->host, "shop.example");
+    assert_text(m->path, "/");
+    const struct mesh_spec *several =
+        &plain(
+             "services: {a: {image: a, expose: [80], x-kith: {ingress: [a.example, '*.a.example']}}}")
+             ->mesh;
+
+    assert_int_equal(several->more_names_n, 1);
+    assert_true(bytes_equal_str(several->more_names[0].host, "*.a.example"));
+    refuse("services: {a: {image: a, expose: [80], x-kith: {ingress: [a.example, A.example.]}}}",
+           (struct translate_options){0}, "twice");
+    refuse("services: {a: {image: a, expose: [80], x-kith: {ingress: '*.example'}}}",
+           (struct translate_options){0}, "a wildcard such as");
+    refuse("services: {a: {image: a, expose: [80, 81], x-kith: {ingress: shop.example}}}",
+           (struct translate_options){0}, "several ports (p80, p81)");
+}
+
+static struct bytes fingerprint(const char *setting, struct arena *mem)
+{
+    struct translate_options options = {0};
+    struct buf all = {0};
+
+    loading_end(&l);
+    const char *text = arena_printf(mem, "services: {b: {image: b}, a: {image: a, %s}}", setting);
+
+    if (loading_begin(&l, text) && compose_translate(&result, &l.c, &l.project, &options)) {
+        service_spec_encode(&all, &result.specs[1]);
+        bundle_encode(&all, &result.bundles[1]);
+        buf_printf(&all, "%u notes", result.notes->count);
+    }
+    struct bytes copy = arena_bytes(mem, buf_bytes(&all));
+
+    buf_deinit(&all);
+    return copy;
+}
+
+/* So that a key which is added to the table as honoured cannot be forgotten in the translation. */
+static void every_scalar_key_changes_the_service_or_is_reported(void **state)
+{
+    (void)state;
+    /* They act through other keys, on the resolution of the image, or only together with another. */
+    const char *indirect = " image platform profiles pull_policy cpu_period ";
+    struct arena mem = {0};
+    struct bytes base = fingerprint("", &mem);
+
+    for (const struct compose_key *key = compose_key_find(&compose_file_key, "services")->keys;
+         key->name; key++) {
+        const char *value = key->type == COMPOSE_BOOL          ? "true"
+                            : key->type == COMPOSE_DURATION    ? "7s"
+                            : key->type >= COMPOSE_ENVIRONMENT ? "{k: v}"
+                            : strcmp(key->name, "links") == 0  ? "['b:c']"
+                                                               : "700";
+
+        if (key->type > COMPOSE_ANY || strstr(indirect, arena_printf(&mem, " %s ", key->name)))
+            continue;
+        if (bytes_equal(base, fingerprint(arena_printf(&mem, "%s: %s", key->name, value), &mem)))
+            fail_msg("%s is dropped silently", key->name);
+    }
+    arena_deinit(&mem);
+}
+
+static unsigned projects_accepted;
+
+static void survive(const char *text)
+{
+    struct flat_services flat;
+    struct buf out = {0};
+
+    loading_end(&l);
+    if (!loading_begin(&l, text))
+        return;
+    json_decref(compose_model_json(&l.project, &l.mem));
+    if (compose_translate(&result, &l.c, &l.project, &(struct translate_options){0})) {
+        service_spec_encode(&out, result.specs); /* asserts the bounds */
+        bundle_encode(&out, result.bundles);
+        projects_accepted++;
+    }
+    (void)compose_flatten(&flat, &l.c, &l.project, NULL, 0);
+    buf_deinit(&out);
+}
+
+/* Puts each unusual value under each key of the table, between `before` and `after`. */
+static void try_values(const struct compose_key *keys, const char *before, const char *after,
+                       struct arena *mem)
+{
+    static const char *const values[] = {
+        "null",         "''",      "0",        "-1",       "1e99",       "9223372036854775807",
+        "true",         "a",       "':'",      "'/'",      "'-1s'",      "[]",
+        "[null]",       "['']",    "[[a]]",    "[a, 1]",   "[{}]",       "{}",
+        "{a: null}",    "{a: {}}", "{a: [b]}", "!reset a", "[!reset a]", "{a: !reset b}",
+        "!override [a]"};
+
+    for (const struct compose_key *key = keys; key->name; key++) {
+        const char *open = key->type == COMPOSE_OBJECTS ? "[{"
+                           : key->type == COMPOSE_NAMED ? "{a: {"
+                                                        : "{";
+        const char *close = key->type == COMPOSE_OBJECTS ? "}]"
+                            : key->type == COMPOSE_NAMED ? "}}"
+                                                         : "}";
+
+        for (size_t i = 0; i < sizeof(values) / sizeof(*values); i++)
+            survive(arena_printf(mem, "%s%s: %s %s", before, key->name, values[i], after));
+        if (key->keys)
+            try_values(key->keys, arena_printf(mem, "%s%s: %s", before, key->name, open),
+                       arena_printf(mem, "%s%s", close, after), mem);
+    }
+}
+
+/* The second document is merged into a valid project, so most values get as far as the translation. */
+static void no_value_under_any_key_crashes(void **state)
+{
+    static const char valid[] =
+        "services: {a: {image: a, networks: [a], volumes: ['a:/v'], secrets: [a], configs: [a]}}\n"
+        "networks: {a: }\nvolumes: {a: }\nsecrets: {a: {file: a.conf}}\nconfigs: {a: {content: a}}\n---\n";
+    const struct compose_key *service = compose_key_find(&compose_file_key, "services");
+    static const char *const items[][2] = {{"volumes", "type: bind, target: /t, source: ./data"},
+                                           {"volumes", "type: tmpfs, target: /t"},
+                                           {"volumes", "type: volume, target: /t"},
+                                           {"ports", "target: 1"},
+                                           {"secrets", "source: a"},
+                                           {"devices", "source: /dev/null"}};
+    struct arena mem = {0};
+
+    (void)state;
+    try_values(compose_file_key.keys, arena_printf(&mem, "%s{", valid), "}", &mem);
+    for (size_t i = 0; i < sizeof(items) / sizeof(*items); i++)
+        try_values(compose_key_find(service, items[i][0])->keys,
+                   arena_printf(&mem, "%s{services: {a: {%s: [{<<: {%s}, ", valid, items[i][0],
+                                items[i][1]),
+                   "}]}}}", &mem);
+    assert_true(projects_accepted > 1000);
+    arena_deinit(&mem);
+}
+
+static void requests_for_gpus_become_cdi_names(void **state)
+{
+    static const char *const cases[][2] = {
+        {"gpus: all", "nvidia.com/gpu=all "},
+        {"gpus: [{driver: amd, count: 2}]", "amd.com/gpu=0 amd.com/gpu=1 "},
+        {"devices: [a.com/b=c, /dev/a], gpus: [{driver: cdi, device_ids: [a.com/b=c, a.com/b=d]}]",
+         "a.com/b=c /dev/a a.com/b=d "},
+        {"deploy: {resources: {reservations: {devices: [{capabilities: [gpu]}]}}}",
+         "nvidia.com/gpu=all "},
+        {"deploy: {resources: {reservations: {devices: [{capabilities: [gpu], device_ids: ['3']}]}}}",
+         "nvidia.com/gpu=3 "},
+    };
+    static const char *const refusals[][2] = {
+        {"devices: ['a.com/b=c:/dev/b']", "no target"},
+        {"devices: [gpu0]", "CDI name"},
+        {"gpus: [{count: 1, device_ids: ['0']}]", "either count or device_ids"},
+        {"gpus: [{count: 1000000000}]", "at most 64 devices"},
+        {"gpus: [{options: {a: b}}]", "no driver options"},
+        {"deploy: {resources: {reservations: {devices: [{capabilities: [tpu]}]}}}",
+         "use the driver"},
+    };
+    char text[256];
+
+    (void)state;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
+        snprintf(text, sizeof(text), "services: {a: {image: a, %s}}", cases[i][0]);
+        const struct container_spec *container = &plain(text)->container;
+        const char *names = "";
+
+        for (uint32_t k = 0; k < container->devices_n; k++)
+            names = arena_printf(&l.mem, "%s" BYTES_FMT " ", names,
+                                 BYTES_ARG(container->devices[k].host));
+        assert_string_equal(names, cases[i][1]);
+    }
+    for (size_t i = 0; i < sizeof(refusals) / sizeof(*refusals); i++) {
+        snprintf(text, sizeof(text), "services: {a: {image: a, %s}}", refusals[i][0]);
+        refuse(text, (struct translate_options){0}, refusals[i][1]);
+    }
+}
+
+static void start_first_with_several_replicas_gets_a_note(void **state)
+{
+    (void)state;
+    assert_int_equal(
+        plain("services: {a: {image: a, deploy: {update_config: {order: start-first}}}}")->order,
+        UPDATE_ORDER_START_FIRST);
+    assert_int_equal(
+        plain("services: {a: {image: a, deploy: {update_config: {parallelism: 2}}}}")->parallelism,
+        2);
+    assert_int_equal(
+        plain("services: {a: {image: a, deploy: {update_config: {parallelism: 0}}}}")->parallelism,
+        10000);
+}
+
+static void long_names_stay_apart(void **state)
+{
+    (void)state;
+    struct bytes stack = bytes_str("a-stack-with-a-name-that-is-far-longer-than-anyone-would-type");
+    struct bytes one = stack_full_name(&l.mem, stack, bytes_str("worker1"));
+
+    assert_int_equal(one.len, 63);
+    assert_false(bytes_equal(one, stack_full_name(&l.mem, stack, bytes_str("worker2"))));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(passwords_are_only_in_the_bundle),
+        cmocka_unit_test(local_paths_become_content_or_volumes),
+        cmocka_unit_test(volumes_are_named_as_in_docker),
+        cmocka_unit_test(the_image_gives_defaults),
+        cmocka_unit_test(ports_are_merged_and_remapped),
+        cmocka_unit_test(an_ingress_name_implies_the_mesh),
+        cmocka_unit_test(logging_options_set_the_retention),
+        cmocka_unit_test(restart_policies_are_dockers),
+        cmocka_unit_test(refusals_name_the_key_and_can_be_ignored),
+        cmocka_unit_test(every_scalar_key_changes_the_service_or_is_reported),
+        cmocka_unit_test(no_value_under_any_key_crashes),
+        cmocka_unit_test(requests_for_gpus_become_cdi_names),
+        cmocka_unit_test(start_first_with_several_replicas_gets_a_note),
+        cmocka_unit_test(long_names_stay_apart),
+    };
+    int failed = cmocka_run_group_tests(tests, NULL, NULL);
+
+    loading_end(&l);
+    return failed;
+}

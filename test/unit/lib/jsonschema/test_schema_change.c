@@ -1,0 +1,151 @@
+/* Whether a new version takes what the old one took, and that nothing is called proved that an example refutes. */
+#include "lib/jsonschema/schema_change.h"
+
+#include "lib/jsonschema/schema_example.h"
+#include "test.h"
+
+#include <string.h>
+
+static struct json_schema *schema_of(const char *text)
+{
+    struct buf own = {0}, why = {0};
+
+    for (; *text; text++)
+        buf_byte(&own, *text == '\'' ? '"' : (uint8_t)*text);
+    json_t *json = json_loads(buf_cstr(&own), JSON_DECODE_ANY, NULL);
+
+    assert_non_null(json);
+    struct json_schema *ret = json_schema_new(json, JSON_SCHEMA_2020_12, &why);
+
+    assert_string_equal(buf_cstr(&why), "");
+    json_decref(json);
+    buf_deinit(&own);
+    buf_deinit(&why);
+    return ret;
+}
+
+static const struct {
+    const char *old, *next;
+    enum schema_change is;
+} cases[] = {
+    {"{'type': 'integer'}", "{'type': 'number'}", SCHEMA_TAKES},
+    {"{'type': 'number'}", "{'type': 'integer'}", SCHEMA_REFUSES},
+    {"{'type': 'string'}", "{'minimum': 3}", SCHEMA_TAKES},
+    {"{'minimum': 3}", "{'exclusiveMinimum': 2}", SCHEMA_TAKES},
+    {"{'minimum': 3}", "{'exclusiveMinimum': 3}", SCHEMA_REFUSES},
+    {"{'type': 'string', 'maxLength': 5}", "{'type': 'string', 'maxLength': 6}", SCHEMA_TAKES},
+    {"{'type': 'string', 'maxLength': 5}", "{'type': 'string', 'maxLength': 4}", SCHEMA_REFUSES},
+    {"{'enum': [1, 'a']}", "{'type': ['number', 'string']}", SCHEMA_TAKES},
+    {"{'enum': [1, 'a']}", "{'enum': ['a', 1.0, 2]}", SCHEMA_TAKES},
+    {"{'enum': [1, 'a']}", "{'enum': ['a']}", SCHEMA_REFUSES},
+    {"{'type': 'integer'}", "{'multipleOf': 0.5}", SCHEMA_TAKES},
+    /* A member that may be missing is added; one that has to be there is. */
+    {"{'type': 'object', 'properties': {'a': {'type': 'string'}}, 'additionalProperties': false}",
+     "{'type': 'object', 'properties': {'a': {'type': 'string'}, 'b': {'type': 'string'}}, 'additionalProperties': false}",
+     SCHEMA_TAKES},
+    {"{'type': 'object', 'properties': {'a': {'type': 'string'}}, 'additionalProperties': false}",
+     "{'type': 'object', 'properties': {'a': {'type': 'string'}, 'b': {}}, 'required': ['b']}",
+     SCHEMA_REFUSES},
+    /* Where others were let in they may have been anything. */
+    {"{'properties': {'a': {'type': 'string'}}}",
+     "{'properties': {'a': {'type': 'string'}, 'b': {'type': 'string'}}}", SCHEMA_REFUSES},
+    {"{'properties': {'a': {}, 'b': {}}, 'additionalProperties': false}",
+     "{'properties': {'a': {}}, 'additionalProperties': false}", SCHEMA_REFUSES},
+    {"{'type': 'object', 'required': ['a', 'b']}", "{'required': ['a']}", SCHEMA_TAKES},
+    {"{'items': {'type': 'integer'}}", "{'items': {'type': 'number'}}", SCHEMA_TAKES},
+    {"{'prefixItems': [{'const': 1}], 'items': {'type': 'integer'}}",
+     "{'items': {'type': 'integer'}}", SCHEMA_TAKES},
+    {"{'items': {'type': 'integer'}}",
+     "{'prefixItems': [{'const': 1}], 'items': {'type': 'integer'}}", SCHEMA_REFUSES},
+    {"{'anyOf': [{'type': 'string'}, {'type': 'null'}]}", "{'type': ['string', 'null']}",
+     SCHEMA_TAKES},
+    {"{'type': 'string'}", "{'anyOf': [{'type': 'null'}, {'type': 'string'}]}", SCHEMA_TAKES},
+    {"{'properties': {'next': {'$ref': '#'}, 'n': {'minimum': 2}}}",
+     "{'properties': {'next': {'$ref': '#'}, 'n': {'minimum': 1}}}", SCHEMA_TAKES},
+    {"{'$ref': '#/$defs/a', '$defs': {'a': {'type': 'string'}}}", "{'type': 'string'}",
+     SCHEMA_TAKES},
+    {"{'type': 'string', 'pattern': '^a'}", "{'type': 'string', 'pattern': '^a', 'title': 'new'}",
+     SCHEMA_TAKES},
+    {"{'type': 'string', 'pattern': '^ab'}", "{'type': 'string', 'pattern': '^a'}", SCHEMA_UNSURE},
+    {"{'not': {'type': 'string'}}", "{'not': {'type': 'string'}, 'description': 'x'}",
+     SCHEMA_TAKES},
+    {"{}", "false", SCHEMA_REFUSES},
+    {"false", "{'type': 'string'}", SCHEMA_TAKES},
+};
+#define CASES (sizeof(cases) / sizeof(*cases))
+
+static void versions_are_compared(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < CASES; i++) {
+        struct json_schema *old = schema_of(cases[i].old), *next = schema_of(cases[i].next);
+        struct buf why = {0};
+        enum schema_change is = schema_change(old, next, &why);
+
+        if (is != cases[i].is)
+            fail_msg("%s to %s is %d: %s", cases[i].old, cases[i].next, is, buf_cstr(&why));
+        assert_int_equal(why.len == 0, is == SCHEMA_TAKES);
+        json_schema_free(old);
+        json_schema_free(next);
+        buf_deinit(&why);
+    }
+}
+
+static void an_example_shows_what_breaks(void **state)
+{
+    (void)state;
+    struct json_schema *old = schema_of("{'type': 'boolean'}"),
+                       *next = schema_of("{'const': true}");
+    struct buf why = {0};
+
+    assert_int_equal(schema_change(old, next, &why), SCHEMA_REFUSES);
+    assert_string_equal(buf_cstr(&why), "for example false: false does not fit \"const\": true");
+    json_schema_free(old);
+    json_schema_free(next);
+    buf_deinit(&why);
+}
+
+/* Every schema of the cases against every other: what is called compatible stands up to many examples. */
+static void nothing_is_proved_that_is_not_so(void **state)
+{
+    (void)state;
+    struct json_schema *all[2 * CASES];
+    size_t proved = 0;
+    struct rng rng;
+
+    rng_seed(&rng, 7);
+    for (size_t i = 0; i < CASES; i++) {
+        all[2 * i] = schema_of(cases[i].old);
+        all[2 * i + 1] = schema_of(cases[i].next);
+    }
+    for (size_t i = 0; i < 4 * CASES * CASES; i++) {
+        const struct json_schema *old = all[i / (2 * CASES)], *next = all[i % (2 * CASES)];
+        struct buf why = {0};
+
+        if (schema_change(old, next, &why) == SCHEMA_TAKES) {
+            proved++;
+            for (int n = 0; n < 200; n++) {
+                json_t *value = schema_example(old, next, &rng);
+
+                if (json_schema_takes(old, value, NULL) && !json_schema_takes(next, value, &why))
+                    fail_msg("%zu to %zu: %s", i / (2 * CASES), i % (2 * CASES), buf_cstr(&why));
+                json_decref(value);
+            }
+        }
+        buf_deinit(&why);
+    }
+    assert_true(proved > 2 * CASES);
+    for (size_t i = 0; i < 2 * CASES; i++)
+        json_schema_free(all[i]);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(versions_are_compared),
+        cmocka_unit_test(an_example_shows_what_breaks),
+        cmocka_unit_test(nothing_is_proved_that_is_not_so),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

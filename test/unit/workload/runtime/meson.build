@@ -1,0 +1,14 @@
+unit_modules = [
+    'beneath',
+    'cgroup',
+    'confine',
+    'container',
+    'images',
+    'numa',
+    'outlog',
+    'procenv',
+    'rundir',
+]
+unit_sources = files('../../daemon/hosting.c', '../../daemon/rig.c')
+unit_deps = [kith_daemon_dep, declare_dependency(compile_args: '-DKITH_RUN="@0@"'.format(exe_kith_run.full_path()))]
+unit_alone = ['confine']

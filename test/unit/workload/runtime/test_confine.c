@@ -1,0 +1,288 @@
+/* Control groups of instances, in trees of files as kernels show them, and in this machine's own where it has them. */
+#include "test.h"
+
+#include "../../daemon/rig.h"
+#include "workload/runtime/confine.h"
+#include <errno.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define V1(controller)                                                                             \
+    "31 23 0:2 / /sys/fs/cgroup/" controller " rw - cgroup cgroup rw," controller "\n"
+#define V2 "30 23 0:26 / /sys/fs/cgroup rw - cgroup2 cgroup2 rw\n"
+
+static const struct usage_limits all = {
+    .cpu_millis = 1500, .memory_bytes = 64 << 20, .processes = 20};
+
+static void put(const char *root, const char *path, const char *text)
+{
+    char full[512];
+    snprintf(full, sizeof full, "%s%s", root, path);
+    for (char *slash = strchr(full + 1, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
+        *slash = '\0';
+        mkdir(full, 0755);
+        *slash = '/';
+    }
+    FILE *file = fopen(full, "w");
+    assert_non_null(file);
+    fputs(text, file);
+    fclose(file);
+}
+
+static void assert_file(const char *root, const char *path, const char *text)
+{
+    char full[512], is[128] = "";
+    snprintf(full, sizeof full, "%s%s", root, path);
+    FILE *file = fopen(full, "r");
+    if (file == NULL)
+        fail_msg("no %s", path);
+    assert_non_null(fgets(is, sizeof is, file));
+    fclose(file);
+    assert_string_equal(is, text);
+}
+
+static void v1_has_a_group_for_each_limit_below_the_daemons(void **state)
+{
+    (void)state;
+    char *root = rig_folder(), why[256];
+    struct confined c;
+    put(root, "/proc/self/mountinfo", V1("cpu") V1("memory") V1("pids"));
+    put(root, "/proc/self/cgroup", "3:pids:/\n2:memory:/box\n1:cpu:/\n");
+    put(root, "/sys/fs/cgroup/cpu/x", "");
+    put(root, "/sys/fs/cgroup/pids/x", "");
+    put(root, "/sys/fs/cgroup/memory/box/x", "");
+    assert_int_equal(confine_make(&c, root, &all, "a", why, sizeof why), 0);
+    assert_file(root, "/sys/fs/cgroup/cpu/kith-instances/a/cpu.cfs_quota_us", "150000");
+    assert_file(root, "/sys/fs/cgroup/memory/box/kith-instances/a/memory.limit_in_bytes",
+                "67108864");
+    assert_file(root, "/sys/fs/cgroup/memory/box/kith-instances/a/memory.memsw.limit_in_bytes",
+                "67108864");
+    assert_file(root, "/sys/fs/cgroup/pids/kith-instances/a/pids.max", "20");
+    assert_false(confine_ran_out(&c));
+    put(root, "/sys/fs/cgroup/memory/box/kith-instances/a/memory.oom_control",
+        "oom_kill_disable 0\nunder_oom 0\noom_kill 3\n");
+    assert_true(confine_ran_out(&c));
+    rig_remove(root);
+    free(root);
+}
+
+static void v2_has_one_group_for_all(void **state)
+{
+    (void)state;
+    char *root = rig_folder(), why[256];
+    struct confined c;
+    put(root, "/proc/self/mountinfo", V2);
+    put(root, "/proc/self/cgroup", "0::/\n");
+    put(root, "/sys/fs/cgroup/cgroup.controllers", "cpuset cpu io memory pids\n");
+    assert_int_equal(confine_make(&c, root, &all, "a", why, sizeof why), 0);
+    assert_file(root, "/sys/fs/cgroup/cgroup.subtree_control", "+cpu +memory +pids");
+    assert_file(root, "/sys/fs/cgroup/kith-instances/cgroup.subtree_control", "+cpu +memory +pids");
+    assert_file(root, "/sys/fs/cgroup/kith-instances/a/cpu.max", "150000 100000");
+    assert_file(root, "/sys/fs/cgroup/kith-instances/a/memory.max", "67108864");
+    assert_file(root, "/sys/fs/cgroup/kith-instances/a/memory.swap.max", "0");
+    assert_file(root, "/sys/fs/cgroup/kith-instances/a/pids.max", "20");
+    put(root, "/sys/fs/cgroup/kith-instances/a/memory.events", "max 7\noom 1\noom_kill 1\n");
+    assert_true(confine_ran_out(&c));
+    rig_remove(root);
+    free(root);
+}
+
+/* What the kernel does with writes to cgroup.subtree_control, which plain files do not (cgroup-v2.rst). */
+static struct {
+    bool simulated;
+    int busy_writes;    /* so many fail, because a process is in the group itself */
+    const char *absent; /* a write that names this controller fails as a whole */
+    char enabled[64];
+} kernel;
+
+ssize_t write(int fd, const void *data, size_t len)
+{
+    if (!kernel.simulated || len == 0 || *(const char *)data != '+')
+        return syscall(SYS_write, fd, data, len);
+    if (kernel.busy_writes > 0) {
+        kernel.busy_writes--;
+        errno = EBUSY;
+        return -1;
+    }
+    if (kernel.absent != NULL && memmem(data, len, kernel.absent, strlen(kernel.absent)) != NULL) {
+        errno = ENOENT;
+        return -1;
+    }
+    size_t used = strlen(kernel.enabled);
+    snprintf(kernel.enabled + used, sizeof kernel.enabled - used, "%.*s;", (int)len,
+             (const char *)data);
+    return (ssize_t)len;
+}
+
+/* Limits memory in the scope of a host with systemd. Returns the controllers that were enabled for that. */
+static const char *limit_memory_in_scope(int busy_writes, const char *absent)
+{
+    char *root = rig_folder(), why[256] = "";
+    struct confined c;
+    put(root, "/proc/self/mountinfo", V2);
+    put(root, "/proc/self/cgroup", "0::/\n");
+    put(root, "/run/systemd/system/unit", "");
+    put(root, "/sys/fs/cgroup/cgroup.controllers", "memory pids\n");
+    put(root, "/sys/fs/cgroup/system.slice/kith-instances.scope/cgroup.procs", "");
+    kernel.busy_writes = busy_writes;
+    kernel.absent = absent;
+    kernel.enabled[0] = '\0';
+    kernel.simulated = true;
+    int rc = confine_make(&c, root, &(struct usage_limits){.memory_bytes = 64 << 20}, "a", why,
+                          sizeof why);
+    kernel.simulated = false;
+    if (rc != 0)
+        fail_msg("%s", why);
+    assert_file(root, "/sys/fs/cgroup/system.slice/kith-instances.scope/a/memory.max", "67108864");
+    rig_remove(root);
+    free(root);
+    return kernel.enabled;
+}
+
+static void a_runner_that_is_still_in_the_scopes_top_group_is_waited_for(void **state)
+{
+    (void)state;
+    assert_string_equal(limit_memory_in_scope(3, NULL), "+cpu +memory +pids;");
+    assert_int_equal(kernel.busy_writes, 0);
+}
+
+static void a_missing_controller_does_not_fail_the_other_limits(void **state)
+{
+    (void)state;
+    assert_string_equal(limit_memory_in_scope(0, "+cpu"), "+memory;+pids;");
+}
+
+static void the_group_above_is_idle_while_all_that_run_in_it_are(void **state)
+{
+    (void)state;
+    char *root = rig_folder(), why[256];
+    struct confined pool, gone, shop;
+    put(root, "/proc/self/mountinfo", V2);
+    put(root, "/proc/self/cgroup", "0::/\n");
+    put(root, "/sys/fs/cgroup/cgroup.controllers", "cpu memory pids\n");
+    assert_int_equal(confine_make(&pool, root, &all, "pool", why, sizeof why), 0);
+    assert_int_equal(confine_make(&gone, root, &all, "gone", why, sizeof why), 0);
+    assert_int_equal(confine_enter(&pool), 0);
+    confine_set_idle(pool.dirs[CONFINE_CPU], true);
+    assert_file(root, "/sys/fs/cgroup/kith-instances/pool/cpu.idle", "1");
+    assert_file(root, "/sys/fs/cgroup/kith-instances/cpu.idle", "1");
+
+    assert_int_equal(confine_make(&shop, root, &all, "shop", why, sizeof why), 0);
+    assert_file(root, "/sys/fs/cgroup/kith-instances/cpu.idle", "0");
+    assert_int_equal(confine_enter(&shop), 0);
+    confine_set_idle(pool.dirs[CONFINE_CPU], true);
+    assert_file(root, "/sys/fs/cgroup/kith-instances/cpu.idle", "0");
+
+    put(root, "/sys/fs/cgroup/kith-instances/shop/cgroup.procs", "");
+    confine_set_idle(pool.dirs[CONFINE_CPU], true);
+    assert_file(root, "/sys/fs/cgroup/kith-instances/cpu.idle", "1");
+    confine_set_idle(pool.dirs[CONFINE_CPU], false);
+    assert_file(root, "/sys/fs/cgroup/kith-instances/cpu.idle", "0");
+    rig_remove(root);
+    free(root);
+}
+
+/* On a hybrid host v2 is mounted, too, and has no controllers. */
+static void what_a_host_cannot_limit_it_says(void **state)
+{
+    (void)state;
+    char *root = rig_folder(), why[256];
+    struct confined c;
+    put(root, "/proc/self/mountinfo", V2 V1("pids"));
+    put(root, "/proc/self/cgroup", "1:pids:/\n0::/\n");
+    put(root, "/sys/fs/cgroup/cgroup.controllers", "\n");
+    put(root, "/sys/fs/cgroup/pids/x", "");
+    assert_int_equal(confine_make(&c, root, &all, "a", why, sizeof why), 1);
+    assert_non_null(strstr(why, "cannot limit CPU"));
+    struct usage_limits one = {.processes = 5};
+    assert_int_equal(confine_make(&c, root, &one, "a", why, sizeof why), 0);
+    assert_file(root, "/sys/fs/cgroup/pids/kith-instances/a/pids.max", "5");
+    rig_remove(root);
+    free(root);
+}
+
+/* More memory than the limit, with the group entered. Returns when it cannot be had. */
+static void want_memory(const struct confined *c)
+{
+    const size_t bytes = 64 << 20;
+    if (confine_enter(c) != 0)
+        _exit(3);
+    char *memory = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    for (size_t i = 0; memory != MAP_FAILED && i < bytes; i += 4096)
+        memory[i] = 1;
+    _exit(0);
+}
+
+static void who_needs_more_memory_is_killed_and_that_is_known(void **state)
+{
+    (void)state;
+    char why[256];
+    struct confined c;
+    struct usage_limits one = {.memory_bytes = 16 << 20};
+    int status;
+    if (confine_make(&c, "", &one, "kith-test-confine", why, sizeof why) != 0) {
+        print_message("skipped: %s\n", why);
+        skip();
+    }
+    pid_t pid = fork();
+    if (pid == 0)
+        want_memory(&c);
+    assert_int_equal(waitpid(pid, &status, 0), pid);
+    assert_true(WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL);
+    assert_true(confine_ran_out(&c));
+    confine_remove(&c);
+    assert_int_not_equal(access(c.dirs[CONFINE_MEMORY], F_OK), 0);
+}
+
+/* Its kith-run is gone; what it had started is not. */
+static void a_sweep_ends_what_is_left_in_a_group(void **state)
+{
+    (void)state;
+    char why[256];
+    struct confined c;
+    struct usage_limits one = {.processes = 5};
+    int status;
+    if (confine_make(&c, "", &one, "kith-test-sweep", why, sizeof why) != 0) {
+        print_message("skipped: %s\n", why);
+        skip();
+    }
+    int in[2];
+    char byte;
+    assert_int_equal(pipe(in), 0);
+    pid_t pid = fork();
+    if (pid == 0) {
+        if (confine_enter(&c) == 0 && write(in[1], "", 1) == 1)
+            pause();
+        _exit(3);
+    }
+    close(in[1]);
+    assert_int_equal(read(in[0], &byte, 1), 1);
+    close(in[0]);
+    signal(SIGCHLD, SIG_IGN); /* nobody waits for it, as if it were process 1's */
+    confine_sweep("", "kith-test-sweep");
+    signal(SIGCHLD, SIG_DFL);
+    assert_int_not_equal(access(c.dirs[CONFINE_PROCESSES], F_OK), 0);
+    assert_int_equal(waitpid(pid, &status, 0), -1);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(v1_has_a_group_for_each_limit_below_the_daemons),
+        cmocka_unit_test(v2_has_one_group_for_all),
+        cmocka_unit_test(a_runner_that_is_still_in_the_scopes_top_group_is_waited_for),
+        cmocka_unit_test(a_missing_controller_does_not_fail_the_other_limits),
+        cmocka_unit_test(the_group_above_is_idle_while_all_that_run_in_it_are),
+        cmocka_unit_test(what_a_host_cannot_limit_it_says),
+        cmocka_unit_test(who_needs_more_memory_is_killed_and_that_is_known),
+        cmocka_unit_test(a_sweep_ends_what_is_left_in_a_group),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,2 @@
+unit_modules = ['write_limit']
+unit_sources = files('../../daemon/store/folder.c')

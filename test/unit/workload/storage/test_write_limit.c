@@ -1,0 +1,79 @@
+/* A confined process writes in its directory, and nowhere else. */
+#include "workload/storage/write_limit.h"
+
+#include "../../daemon/store/folder.h"
+#include "test.h"
+
+#include <fcntl.h>
+#include <linux/landlock.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define NOBODY 65534
+
+enum { WRITES_INSIDE = 1, LINKS_INSIDE = 2, WRITES_OUTSIDE = 4, FOLLOWS_LINK = 8, DELETES = 16 };
+
+static bool creates(const struct operator_dir *f, const char *name)
+{
+    return open(folder_file(f, name), O_WRONLY | O_CREAT | O_CLOEXEC, 0600) >= 0;
+}
+
+static int try_all(const struct operator_dir *f, uid_t user)
+{
+    if (setuid(user) != 0 || !write_limit_apply(folder_file(f, "in")))
+        return 0;
+    int done = creates(f, "in/new") ? WRITES_INSIDE : 0;
+
+    if (mkdir(folder_file(f, "in/below"), 0700) == 0 &&
+        link(folder_file(f, "in/new"), folder_file(f, "in/below/new")) == 0)
+        done |= LINKS_INSIDE;
+    done |= creates(f, "new") ? WRITES_OUTSIDE : 0;
+    done |= creates(f, "in/up/new") ? FOLLOWS_LINK : 0;
+    return done | (unlink(folder_file(f, "kept")) == 0 ? DELETES : 0);
+}
+
+static void check_as(uid_t user)
+{
+    struct operator_dir f;
+    int status = 0;
+
+    if (syscall(SYS_landlock_create_ruleset, NULL, 0, LANDLOCK_CREATE_RULESET_VERSION) < 2)
+        skip();
+    staging_dir_make(&f);
+    folder_put(&f, "kept", "text");
+    assert_int_equal(mkdir(folder_file(&f, "in"), 0700), 0);
+    assert_int_equal(symlink("..", folder_file(&f, "in/up")), 0);
+    assert_int_equal(chown(f.path, user, (gid_t)-1), 0);
+    assert_int_equal(chown(folder_file(&f, "in"), user, (gid_t)-1), 0);
+    pid_t child = fork();
+
+    if (child == 0)
+        _exit(try_all(&f, user));
+    assert_int_equal(waitpid(child, &status, 0), child);
+    folder_remove(&f);
+    assert_int_equal(WEXITSTATUS(status), WRITES_INSIDE | LINKS_INSIDE);
+}
+
+static void test_this_user_is_confined(void **state)
+{
+    (void)state;
+    check_as(geteuid());
+}
+
+static void test_a_user_without_root_is_confined(void **state)
+{
+    (void)state;
+    check_as(geteuid() == 0 ? NOBODY : geteuid());
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_this_user_is_confined),
+        cmocka_unit_test(test_a_user_without_root_is_confined),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
