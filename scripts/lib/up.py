@@ -12,6 +12,7 @@ import urllib.error
 import urllib.request
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../test/support/labs"))
 import up_clusters  # noqa: E402
 import up_stack  # noqa: E402
 from cluster import ROOT, Cluster, Failed, Skipped, wait  # noqa: E402

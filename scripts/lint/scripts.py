@@ -14,6 +14,7 @@ import layers  # noqa: E402
 
 UNCHECKED = "scripts/lint/unchecked.txt"
 FOLDERS = ["scripts", "test", "deploy", ".ci"]
+TYPED_TEST_DIRECTORIES = ["test/bench/", "test/chaos/", "test/operator/", "test/support/labs/"]  # programs and fixtures
 FIRST_LINE = re.compile(rb"#!.*?(python|\bsh\b|bash)")
 WIDTH = 140
 FLAKE8 = ["flake8", f"--max-line-length={WIDTH}", "--extend-ignore=E203"]
@@ -51,7 +52,8 @@ def check(root: str) -> list[str]:
     for path in of["py"]:  # one at a time: scripts in different folders may have one name
         if not path.startswith("test/"):
             problems += complaints(root, MYPY, [path])
-    problems += complaints(root, MYPY, [path for path in of["py"] if path.startswith("test/chaos/")])  # a program, not a test
+    for directory in TYPED_TEST_DIRECTORIES:
+        problems += complaints(root, MYPY, [path for path in of["py"] if path.startswith(directory)])
     return problems
 
 

@@ -8,6 +8,7 @@ import tempfile
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [HERE, os.path.join(HERE, "..", "lib")]
+sys.path.insert(0, os.path.join(HERE, "../../test/support/labs"))
 import layers
 
 import commands

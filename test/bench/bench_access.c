@@ -1,5 +1,5 @@
 /*
- * What a check of rights costs, for scripts/lib/bench_access.py: lines `NAME VALUE`. 1,000 roles of ten rules and
+ * What a check of rights costs, for test/bench/bench_access.py: lines `NAME VALUE`. 1,000 roles of ten rules and
  * 10,000 tokens of three roles. A check is all that a door does for a request: from the token's text to the verdict.
  */
 #include "core/auth/rolebook.h"

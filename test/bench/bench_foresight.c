@@ -1,5 +1,5 @@
 /*
- * What src/metrics/forecast reaches on public series, for scripts/lib/bench_foresight.py: a line `NAME VALUE` for each
+ * What src/metrics/forecast reaches on public series, for test/bench/bench_foresight.py: a line `NAME VALUE` for each
  * figure.
  *
  *   bench-foresight hours FILE             M4's hourly series: error beside Naive2, as the competition had it (OWA)

@@ -1,5 +1,5 @@
 /*
- * A dependency graph whose edges come one by one, for scripts/lib/bench_graph.py:
+ * A dependency graph whose edges come one by one, for test/bench/bench_graph.py:
  *
  *   bench-graph FILE NODES    edges, a line each: A<TAB>B, two numbers below NODES; A depends on B
  *

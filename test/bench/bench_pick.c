@@ -1,5 +1,5 @@
 /*
- * What scripts/bench mesh runs (scripts/lib/bench_mesh.py): what a choice of libkith costs, beside a lookup of ten
+ * What scripts/bench mesh runs (test/bench/bench_mesh.py): what a choice of libkith costs, beside a lookup of ten
  * endpoints.
  *
  *     bench-pick FOLDER ENDPOINTS THREADS SECONDS

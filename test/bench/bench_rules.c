@@ -1,5 +1,5 @@
 /*
- * What a message costs a rule, for scripts/lib/bench_rules.py: lines `NAME VALUE`. Messages of 200 bytes and more,
+ * What a message costs a rule, for test/bench/bench_rules.py: lines `NAME VALUE`. Messages of 200 bytes and more,
  * as a shop has them; one in ten passes the filter.
  */
 #include "addons/bus/rules/rule_run.h"

@@ -1,5 +1,5 @@
 /*
- * A web site's requests replayed against instances that a policy asks for, for scripts/lib/bench_foresight.py:
+ * A web site's requests replayed against instances that a policy asks for, for test/bench/bench_foresight.py:
  *
  *   bench-scale FILE SERVICE_S START_S POLICY    requests a minute, a line each; POLICY: kith, kith-turns or hpa
  *

@@ -1,6 +1,6 @@
 /*
  * What it costs a daemon to look for odd values in all series that its history holds, for
- * scripts/lib/bench_foresight.py: lines `NAME VALUE`. They have four weeks behind them, and then go on for a day.
+ * test/bench/bench_foresight.py: lines `NAME VALUE`. They have four weeks behind them, and then go on for a day.
  */
 #include "daemon/metrics/anomaly_watch.h"
 #include "lib/base/mem.h"

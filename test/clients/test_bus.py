@@ -12,6 +12,8 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support/labs"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../bench"))
 from addresses import loopback_net  # noqa: E402
 from bench_messages import cached, start_redis  # noqa: E402
 from cluster import ROOT, Cluster, Failed, expect, finish, on, story, wait  # noqa: E402

@@ -8,6 +8,8 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support/labs"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../bench"))
 from bench_scale_step import ALLOWED, NEEDED, count, counts_after_step, deploy, ingress_host, response  # noqa: E402
 from cluster import expect, finish, story, wait  # noqa: E402
 

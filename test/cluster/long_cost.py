@@ -12,6 +12,7 @@ import sys
 import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support/labs"))
 from api_client import kith_as, owner_token, request  # noqa: E402
 from cluster import ROOT, Cluster, Failed, Skipped, expect, finish, story, wait  # noqa: E402
 from cost_cases import BODY_CASES, PARSERS, WHOLE, as_bytes, each, routes  # noqa: E402

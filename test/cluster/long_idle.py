@@ -13,6 +13,7 @@ import tempfile
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support/labs"))
 from cluster import ROOT, Cluster, Failed, Peer, finish, story, wait  # noqa: E402
 from instructions import callgrind, take_dump  # noqa: E402
 

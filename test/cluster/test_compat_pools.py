@@ -11,6 +11,7 @@ import time
 
 COMPAT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../compat")
 sys.path[:0] = [COMPAT, os.path.join(COMPAT, "../../scripts/lib")]
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support/labs"))
 import images  # noqa: E402
 from cluster import SANITIZER, expect, finish, story, wait  # noqa: E402
 from copy_lab import CopyCluster, DiskHost, sh  # noqa: E402

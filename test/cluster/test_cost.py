@@ -7,6 +7,7 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support/labs"))
 from api_client import owner_token, request  # noqa: E402
 from cluster import Cluster, expect, finish, on, story, wait  # noqa: E402
 from cost_cases import BODY_CASES, ONE, PARSERS, SERVICE, each, fuzz_targets, items, routes  # noqa: E402

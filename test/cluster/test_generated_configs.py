@@ -16,6 +16,7 @@ import sys
 import tomllib
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support/labs"))
 from cluster import ROOT, Failed, expect, finish, on, story, wait  # noqa: E402
 from drivers.nats import server_program  # noqa: E402
 from hosts import Namespaces  # noqa: E402

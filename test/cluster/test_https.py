@@ -9,6 +9,7 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support/labs"))
 from api_client import kith_as  # noqa: E402
 from cluster import expect, finish, on, story, wait  # noqa: E402
 from drivers.pebble import PROVIDER_PORT, HttpsLab  # noqa: E402

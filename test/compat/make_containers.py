@@ -11,6 +11,7 @@ import sys
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../../scripts/lib"))
+sys.path.insert(0, os.path.join(HERE, "../support/labs"))
 import images  # noqa: E402
 from cluster import Cluster  # noqa: E402
 

@@ -14,6 +14,7 @@ import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../../scripts/lib"))
+sys.path.insert(0, os.path.join(HERE, "../support/labs"))
 import images  # noqa: E402
 from cluster import wait  # noqa: E402
 from copy_lab import CopyCluster, sh  # noqa: E402

@@ -8,6 +8,7 @@ import sys
 import yaml
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support/labs"))
 from cluster import ROOT, Failed, expect, finish, story, wait  # noqa: E402
 from drivers.kubernetes import Kubernetes  # noqa: E402
 from fetch import from_conda  # noqa: E402

@@ -13,6 +13,7 @@ from page import scenario
 from projects import DATABASE, PROCESS, STACK, enter
 
 sys.path.insert(0, os.path.join(ROOT, "test/cluster/security"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support/labs"))
 from test_access_consul import Issuer  # noqa: E402
 
 ROLE = "role: shop\nrules: [{may: run, on: 'service:shop*'}, {may: see, on: cluster}]\n"

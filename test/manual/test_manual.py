@@ -9,6 +9,7 @@ import os
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support/labs"))
 from cluster import finish, story  # noqa: E402
 from copy_lab import isolate_mounts  # noqa: E402
 from lab import ManualLab  # noqa: E402

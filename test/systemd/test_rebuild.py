@@ -18,6 +18,7 @@ import time
 import urllib.parse
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support/labs"))
 from cluster import ROOT, Failed, Skipped, expect, finish, on, story, wait  # noqa: E402
 from copy_lab import copy_time_ms, isolate_mounts  # noqa: E402
 from debian_hosts import DebianHosts  # noqa: E402

@@ -13,6 +13,7 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support/labs"))
 import images  # noqa: E402
 from cluster import ROOT, Failed, expect, finish, story, wait  # noqa: E402
 from debian_hosts import DebianHosts  # noqa: E402

@@ -14,6 +14,7 @@ import sys
 import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support/labs"))
 import copy_steps  # noqa: E402
 import stack_steps  # noqa: E402
 from cluster import ROOT, Failed, expect, finish, story, wait  # noqa: E402

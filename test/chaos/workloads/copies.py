@@ -17,6 +17,7 @@ from nemesis import DATA_LOSS, POWER
 from workload import Workload
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 from copy_lab import Bank, host_image  # noqa: E402
 
 

@@ -16,6 +16,7 @@ import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 from bridged import Side, free_path  # noqa: E402
 from bus_under_force import GAP_S, begin, connect, instances, kith, monitor_of, nothing_is_lost, whole_again, written  # noqa: E402
 from cluster import expect, finish, on, story, wait  # noqa: E402

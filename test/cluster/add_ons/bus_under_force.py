@@ -19,6 +19,7 @@ import time
 import urllib.request
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 from addresses import loopback_net  # noqa: E402
 from cluster import Cluster, Failed, Skipped, expect, finish, on, story, wait  # noqa: E402
 from drivers.nats import Nats, Refused, is_acknowledgement, monitor_url, server_program, with_program  # noqa: E402

@@ -8,6 +8,7 @@ import sys
 from unittest import mock
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 from cluster import Cluster, expect, finish, on, story, wait  # noqa: E402
 from drivers.nats import Nats, Refused  # noqa: E402
 from fetch import fetched, for_services  # noqa: E402

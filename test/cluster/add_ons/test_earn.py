@@ -16,6 +16,7 @@ import time
 from decimal import Decimal
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 from cluster import ROOT, Cluster, Failed, expect, finish, on, story, wait  # noqa: E402
 from earning import (PATIENCE_S, account_of, apply, begin_move, decider, http, key, polled, pool, put_secret, services,  # noqa: E402
                      use_own_secrets, wait_counts, write_accounts)

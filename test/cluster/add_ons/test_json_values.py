@@ -6,6 +6,7 @@ import os
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 from cluster import Cluster, expect, finish, on, story, wait  # noqa: E402
 from drivers.nats import with_program  # noqa: E402
 from fetch import fetched  # noqa: E402

@@ -10,6 +10,7 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 from backup_lab import Backups  # noqa: E402
 from cluster import Failed, expect, finish, on, story, wait  # noqa: E402
 from copy_lab import CopyCluster, sh  # noqa: E402

@@ -17,6 +17,7 @@ from collections.abc import Iterator
 from typing import Any
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 import long_copy_directories  # noqa: E402
 import test_snapshots  # noqa: E402
 from cluster import Failed, expect, finish, story, wait  # noqa: E402

@@ -6,6 +6,7 @@ import shutil
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 from cluster import expect, finish, on, story  # noqa: E402
 from fetch import fetched  # noqa: E402
 from separate_hosts import SeparateHosts  # noqa: E402

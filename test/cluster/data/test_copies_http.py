@@ -5,6 +5,7 @@ import sys
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [os.path.join(HERE, "../../../scripts/lib"), os.path.join(HERE, "..")]
+sys.path.insert(0, os.path.join(HERE, "../../support/labs"))
 from api_client import owner_token  # noqa: E402
 from cluster import expect, finish, on, story, wait  # noqa: E402
 from copy_lab import CopyCluster  # noqa: E402

@@ -9,6 +9,7 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 from cluster import expect, finish, story, wait  # noqa: E402
 from ingress_lab import IngressLab, Repeated  # noqa: E402
 from networked import socket_in  # noqa: E402

@@ -8,6 +8,7 @@ import threading
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 from cluster import expect, finish, on, story, wait  # noqa: E402
 from drivers.pebble import HttpsLab  # noqa: E402
 from ingress_lab import Repeated  # noqa: E402

@@ -11,6 +11,7 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 from cluster import Failed, Skipped, expect, finish, on, story, wait  # noqa: E402
 from hosts import Namespaces  # noqa: E402
 from proxied import ProxiedCluster, request  # noqa: E402

@@ -13,6 +13,7 @@ import threading
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 from cluster import Failed, Skipped, expect, finish, on, story, wait  # noqa: E402
 from networked import NetworkedCluster, run_in, socket_in  # noqa: E402
 from proxied import provide_haproxy  # noqa: E402

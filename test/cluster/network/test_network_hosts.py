@@ -9,6 +9,7 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 import images  # noqa: E402
 from cluster import Failed, Skipped, expect, finish, story, wait  # noqa: E402
 from networked import NetworkedCluster, inside, run_in, socket_in  # noqa: E402

@@ -5,6 +5,7 @@ import os
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 from cluster import Cluster, Failed, expect, finish, story, wait  # noqa: E402
 from drivers.browser import Browser, eventually  # noqa: E402
 from test_dashboard import SHOP, apply, open_signed_in, service, token, ui, well  # noqa: E402

@@ -11,6 +11,7 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 import procfs  # noqa: E402
 from addresses import loopback_net  # noqa: E402
 from cluster import Cluster, Failed, Peer, expect, finish, on, story, wait  # noqa: E402

@@ -5,6 +5,7 @@ import os
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 from cluster import ROOT, Cluster, expect, finish, on, story, wait  # noqa: E402
 from drivers.prometheus import Prometheus  # noqa: E402
 from scrape import check_with_promtool, metrics_text  # noqa: E402

@@ -7,6 +7,7 @@ import sys
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../../../scripts/lib"))
+sys.path.insert(0, os.path.join(HERE, "../../support/labs"))
 from cluster import expect, finish, on, story, wait  # noqa: E402
 from drivers.otlp_receiver import Receiver, definitions  # noqa: E402
 from fetch import from_npm  # noqa: E402

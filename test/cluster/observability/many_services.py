@@ -13,6 +13,7 @@ import time
 import urllib.request
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 from cluster import Cluster, Failed, finish, story  # noqa: E402
 from drivers.browser import Browser  # noqa: E402
 from frames import Frames  # noqa: E402

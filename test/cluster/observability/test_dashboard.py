@@ -15,6 +15,7 @@ import threading
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 from cluster import Cluster, Failed, Skipped, expect, finish, story, wait  # noqa: E402
 from drivers.browser import WIDTHS, Browser, axe, eventually  # noqa: E402
 from web import get, url  # noqa: E402

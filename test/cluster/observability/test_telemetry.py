@@ -7,6 +7,7 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 from addresses import loopback_net  # noqa: E402
 from cluster import Cluster, Failed, expect, finish, on, story, wait  # noqa: E402
 from scrape import check_with_promtool, metrics_text, samples, series  # noqa: E402

@@ -10,6 +10,7 @@ import sys
 import types
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 from addresses import loopback_net  # noqa: E402
 from api_client import kith_as, owner_token, request  # noqa: E402
 from cluster import Cluster, Peer, Skipped, expect, finish, on, story, wait  # noqa: E402

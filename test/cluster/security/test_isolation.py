@@ -17,6 +17,7 @@ import threading
 from unittest import mock
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 import images  # noqa: E402
 from cluster import Skipped, expect, finish, on, story, wait  # noqa: E402
 from drivers.nats import server_program  # noqa: E402

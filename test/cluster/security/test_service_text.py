@@ -9,6 +9,7 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 from addresses import leave_machine_network  # noqa: E402
 from api_client import kith_as, owner_token  # noqa: E402
 from cluster import Cluster, expect, finish, on, story, wait  # noqa: E402

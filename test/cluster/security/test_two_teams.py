@@ -15,6 +15,7 @@ import tomllib
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [os.path.join(HERE, "../../../scripts/lib"), os.path.join(HERE, "two_teams")]
+sys.path.insert(0, os.path.join(HERE, "../../support/labs"))
 import commands  # noqa: E402
 import compose_keys  # noqa: E402
 import images  # noqa: E402

@@ -11,6 +11,7 @@ import sys
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [os.path.join(HERE, "../../../scripts/lib"), os.path.join(HERE, "two_teams")]
+sys.path.insert(0, os.path.join(HERE, "../../support/labs"))
 from cluster import Skipped, expect, finish, story, wait  # noqa: E402
 from networked import NetworkedCluster, run_in  # noqa: E402
 from proxied import provide_haproxy  # noqa: E402

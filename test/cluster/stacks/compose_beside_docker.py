@@ -22,6 +22,7 @@ import threading
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 sys.path.insert(0, str(ROOT / "scripts/lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 import images  # noqa: E402
 from cluster import Failed, Skipped, expect, finish, story, wait  # noqa: E402
 from drivers.docker_engine import DockerEngine  # noqa: E402

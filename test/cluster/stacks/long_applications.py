@@ -15,6 +15,7 @@ import time
 import urllib.parse
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 from cluster import Failed, Skipped, expect, finish, on, story, wait  # noqa: E402
 from networked import NetworkedCluster, socket_in  # noqa: E402
 

@@ -7,6 +7,7 @@ import signal
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 import images  # noqa: E402
 from building import Relay, Workstation  # noqa: E402
 from cluster import Cluster, Peer, expect, finish, on, story, wait  # noqa: E402

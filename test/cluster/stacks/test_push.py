@@ -12,6 +12,7 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 import images  # noqa: E402
 from building import Relay, Workstation, store_bytes  # noqa: E402
 from cluster import Cluster, Skipped, expect, finish, on, story, wait  # noqa: E402

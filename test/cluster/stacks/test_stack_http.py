@@ -9,6 +9,7 @@ import sys
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [os.path.join(HERE, "../../../scripts/lib"), os.path.join(HERE, "..")]
+sys.path.insert(0, os.path.join(HERE, "../../support/labs"))
 import images  # noqa: E402
 from cluster import Cluster, expect, finish, on, story, wait  # noqa: E402
 from test_api import call  # noqa: E402

@@ -5,6 +5,7 @@ import re
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 from cluster import expect, finish, on, story, wait  # noqa: E402
 from networked import NetworkedCluster  # noqa: E402
 from test_stacks import Project, has  # noqa: E402

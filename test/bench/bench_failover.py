@@ -122,7 +122,7 @@ def nomad(rows: Rows) -> None:
     for what, case in (("host", "a host"), ("leader", "its coordinator")):
         with tempfile.TemporaryDirectory() as folder:
             done = subprocess.run(["unshare", "--net", "sh", "-c", 'ip link set lo up; exec "$@"', "sh", sys.executable,
-                                   os.path.join(ROOT, "scripts/lib/drivers/nomad.py"), program, folder, what],
+                                   os.path.join(ROOT, "test/support/labs/drivers/nomad.py"), program, folder, what],
                                   capture_output=True, text=True, check=False)
         if done.returncode:
             raise Failed(done.stderr.strip())
