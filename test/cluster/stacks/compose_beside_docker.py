@@ -30,7 +30,7 @@ from fetch import fetched  # noqa: E402
 from networked import NetworkedCluster, inside, run_in, socket_in  # noqa: E402
 from separate_hosts import CLONE_NEWNS  # noqa: E402
 
-FILES = ROOT.parent / "shared/faults/apps/compose"
+FILES = ROOT / "test/cluster/stacks/compose_cases"
 REGISTRY = "127.0.0.1:5999"
 SECOND_ADDRESS = "192.0.2.7"  # of each host; port-host-ip.yaml names it
 HOST_PORTS = (80, 5432, 6379, 8000, 8080, 15432)
@@ -442,8 +442,6 @@ def step(function, sides, name):
 
 
 def main():
-    if not FILES.is_dir():
-        raise Skipped("no %s" % FILES)
     images.need("iptables")
     names = sorted(path.stem for path in FILES.iterdir() if path.is_dir() or path.suffix == ".yaml")
     expect("files without a subject", set(names) - {*SUBJECTS, *REFUSED}, set())

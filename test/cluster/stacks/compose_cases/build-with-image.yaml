@@ -1,0 +1,3 @@
+# Expected: "my-app" is built here.
+services:
+  app: {build: ./app, image: my-app}

@@ -1,0 +1,3 @@
+# Expected: LAST=here.
+services:
+  app: {image: "example.test/app:1", environment: {LAST: "${LAST:-default}"}}

@@ -1,0 +1,3 @@
+# Expected: compose.override.yaml is merged: MODE=mine, port 8000 is published.
+services:
+  app: {image: "example.test/app:1", environment: {MODE: stock}}
