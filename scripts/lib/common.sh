@@ -41,7 +41,9 @@ build_release() {
     if [ ! -e "$2" ]; then
         git -C "$root" worktree add -q -f --detach "$2" "$1"
     fi
-    if [ -e "$2/src/cmd/kith_image.c" ]; then
+    if [ -d "$2/src/cmd/kith-backup" ]; then
+        "$2/scripts/build" kithd kith kith-run kith-image kith-init kith-backup kith-profile kith-bus kith-earn
+    elif [ -e "$2/src/cmd/kith_image.c" ]; then
         "$2/scripts/build" kithd kith kith-run kith-image kith-init
     else
         "$2/scripts/build" kithd kith kith-run
@@ -50,7 +52,7 @@ build_release() {
 
 # The first release, which benchmarks compare with, in build/released/build.
 build_released() {
-    build_release "$(head -n 1 "$root/test/compat/released")" "$root/build/released"
+    build_release "$(sed -n '1s/ .*//p' "$root/test/compat/released")" "$root/build/released"
 }
 
 # run_quietly LOG COMMAND...: shows the log only when the command fails.

@@ -18,6 +18,7 @@ SUITES = ["unit", "lint", "sim", "cluster", "fuzz"]
 # In test/sim and test/cluster. The pattern for areas skips __pycache__.
 PROGRAM_NAMES = ["test_*", "long_*", "[!_]*/test_*", "[!_]*/long_*"]
 LONG_TESTS = "test/long.txt"
+RELEASES = "test/compat/released"
 DURATIONS = "test/durations.txt"
 DURATIONS_HEADER = "# Written by `scripts/test --record`: name, seconds, CPU seconds. Unit tests under a second are omitted.\n"
 UNMEASURED = {"unit": (0.5, 0.25)}  # seconds and CPU seconds
@@ -38,11 +39,19 @@ BUILDS = {
     "build/release": ["scripts/build", "kith-sim", "kith-sim-planted", "kithd", "kith", "kith-run", "kith-bus", "kith-earn", "replays",
                       "test/test-control-copy_seeds", "test/test-control-volumes"],
     "build/436b2a3": ["scripts/build", "--release", "436b2a3"],
+    "build/30dba99e": ["scripts/build", "--release", "30dba99e"],
     "build/fuzz": ["scripts/fuzz", "--quick", "--build-only"],
 }
 NEED_RELEASE = {"lint/static.py", "sim/test_scenarios", "sim/long_copy_seeds", "sim/long_volume_seeds"}
-TEST_UPGRADES = {"cluster/stacks/long_image_layers.py", "cluster/network/test_ingress.py", "cluster/network/test_network_hosts.py",
-                 "cluster/observability/test_logs_upgrade.py", "cluster/security/test_two_teams_upgrade.py", "cluster/test_voter_rule.py"}
+# The release that each test upgrades from. The test finds its programs in a variable such as $KITH_BUILD_0_2_0.
+TEST_UPGRADES = {
+    "cluster/network/test_ingress.py": "0.2.0",
+    "cluster/network/test_network_hosts.py": "0.2.0",
+    "cluster/observability/test_logs_upgrade.py": "0.2.0",
+    "cluster/security/test_two_teams_upgrade.py": "0.2.0",
+    "cluster/stacks/long_image_layers.py": "0.2.0",
+    "cluster/test_voter_rule.py": "0.2.0",
+}
 
 # Options of scripts/sweep. Sanitizers check the code that every seed runs, and the release build has the many seeds.
 SANITIZED_SWEEPS = {
@@ -86,6 +95,13 @@ def has_commit(commit: str) -> bool:
     return subprocess.run(["git", "cat-file", "-e", commit + "^{commit}"], cwd=ROOT, capture_output=True, check=False).returncode == 0
 
 
+def provide_release(test: Job, version: str) -> None:
+    [commit] = [commit for commit, released in rows(RELEASES) if released == version]
+    if has_commit(commit):
+        test.after += ("build/" + commit,)
+        test.environment["KITH_BUILD_" + version.replace(".", "_")] = os.path.join(ROOT, f"build/release-{commit}/build")
+
+
 def test_programs(suite: str, build: str) -> list[Job]:
     """One that is not executable is listed too, and fails: otherwise nobody would notice that it never runs."""
     top = os.path.join(ROOT, "test")
@@ -96,9 +112,8 @@ def test_programs(suite: str, build: str) -> list[Job]:
     for found in in_tiers(jobs, ["long"]) if suite == "cluster" else []:
         found.after = ("build/release",)
         found.environment["KITH_POLLING"] = os.path.join(ROOT, "build/kith")
-        if found.name in TEST_UPGRADES and has_commit("436b2a3"):
-            found.after += ("build/436b2a3",)
-            found.environment["KITH_436B2A3"] = os.path.join(ROOT, "build/release-436b2a3/build")
+        if found.name in TEST_UPGRADES:
+            provide_release(found, TEST_UPGRADES[found.name])
     return jobs
 
 

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """The voter set changes only by its own majority: first starts, reboots, `kith leave`, the override, and upgraded clusters.
 
-The upgrade cases need a build of release 436b2a3 in $KITH_436B2A3. `scripts/soak upgrade` provides it.
+The upgrade cases need a build of release 0.2.0 in $KITH_BUILD_0_2_0. `scripts/soak upgrade` provides it.
 """
 import itertools
 import os
@@ -144,10 +144,10 @@ def the_override_founds_a_cluster():
 
 
 def shrink_to_one_voter(lab):
-    """In 436b2a3 a shutdown costs the vote, and a set of one does not grow for 15 minutes."""
-    release = os.environ.get("KITH_436B2A3")
+    """In 0.2.0 a shutdown costs the vote, and a set of one does not grow for 15 minutes."""
+    release = os.environ.get("KITH_BUILD_0_2_0")
     if not release:
-        raise Skipped("$KITH_436B2A3 is not set")
+        raise Skipped("$KITH_BUILD_0_2_0 is not set")
     for peer in lab.peers:
         peer.release = release
     boot(*lab.peers)
@@ -168,8 +168,8 @@ def upgrade(*peers):
         boot(peer)
 
 
-def one_voter_of_436b2a3_recovers():
-    """A cluster of 436b2a3 with one voter left decides throughout a rolling upgrade, and then has three voters."""
+def one_voter_of_0_2_0_recovers():
+    """A cluster of 0.2.0 with one voter left decides throughout a rolling upgrade, and then has three voters."""
     with three_hosts() as lab:
         shrink_to_one_voter(lab)
         for peer in reversed(lab.peers):
@@ -178,8 +178,8 @@ def one_voter_of_436b2a3_recovers():
         wait_votes(lab.peers, 3, 3)
 
 
-def no_voter_of_436b2a3_recovers():
-    """A cluster of 436b2a3 without any voter recovers by the override after the upgrade."""
+def no_voter_of_0_2_0_recovers():
+    """A cluster of 0.2.0 without any voter recovers by the override after the upgrade."""
     with three_hosts() as lab:
         shrink_to_one_voter(lab)
         *left, lost = lab.peers
@@ -199,7 +199,7 @@ def main():
     with three_hosts() as lab:
         return story(*on(lab, a_founder_waits_for_all_seeds, reboots_cost_no_vote, a_wiped_founder_does_not_decide_alone,
                          leave_gives_up_the_vote, the_override_leads_out),
-                     the_override_founds_a_cluster, one_voter_of_436b2a3_recovers, no_voter_of_436b2a3_recovers)
+                     the_override_founds_a_cluster, one_voter_of_0_2_0_recovers, no_voter_of_0_2_0_recovers)
 
 
 if __name__ == "__main__":

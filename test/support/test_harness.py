@@ -160,7 +160,7 @@ class Selection(unittest.TestCase):
             self.assertRaisesRegex(suites.UsageError, "test_renamed", self.names)
 
     def test_the_plan_names_only_tests_that_exist(self):
-        self.assertLessEqual(testplan.USE_MESH_ADDRESSES | testplan.NEED_RELEASE | testplan.TEST_UPGRADES, self.names("quick", "long"))
+        self.assertLessEqual(testplan.USE_MESH_ADDRESSES | testplan.NEED_RELEASE | set(testplan.TEST_UPGRADES), self.names("quick", "long"))
 
     def test_the_quick_tier_needs_no_further_build(self):
         self.assertEqual([test.name for test in suites.select([], self.SUITES, "build-test") if test.after], [])

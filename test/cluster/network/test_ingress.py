@@ -308,14 +308,14 @@ def the_health_url_follows_the_host(lab):
 
 
 def an_upgrade_opens_no_port():
-    """A cluster of the release in $KITH_436B2A3 with an ingress name listens only after `kith ingress set`."""
-    if not os.environ.get("KITH_436B2A3"):
-        raise Skipped("$KITH_436B2A3 is not set")
+    """A cluster of the release in $KITH_BUILD_0_2_0 with an ingress name listens only after `kith ingress set`."""
+    if not os.environ.get("KITH_BUILD_0_2_0"):
+        raise Skipped("$KITH_BUILD_0_2_0 is not set")
     hosts = Namespaces(1, "10.84.23")
     hosts.mark += "u"  # the other cluster still has its namespaces
     hosts.switch = hosts.mark + "-sw"
     with hosts, ProxiedCluster(hosts) as lab:
-        peer, build, lab.build = lab.peers[0], lab.build, os.environ["KITH_436B2A3"]
+        peer, build, lab.build = lab.peers[0], lab.build, os.environ["KITH_BUILD_0_2_0"]
         lab.start().wait_alive(60)
         lab.apply(service(lab, "shop", "count: 0\nmesh: http\ningress: {host: shop.example}\nfallback: {status: 200}"))
         lab.build = build

@@ -254,11 +254,11 @@ def limited_to_a_stack():
             expect(service + " reaches another stack", reaches(cluster, service, "bank-web"), False)
 
 
-def upgrade_from_436b2a3():
-    """Private services wait for the last host's upgrade, and containers of 436b2a3 keep their processes and the host's network."""
-    release = os.environ.get("KITH_436B2A3")
+def upgrade_from_0_2_0():
+    """Private services wait for the last host's upgrade, and containers of 0.2.0 keep their processes and the host's network."""
+    release = os.environ.get("KITH_BUILD_0_2_0")
     if not release:
-        raise Skipped("$KITH_436B2A3 is not set")
+        raise Skipped("$KITH_BUILD_0_2_0 is not set")
     with NetworkedCluster(2) as cluster:
         current, cluster.build = cluster.build, release
         cluster.start().wait_alive(60)
@@ -358,5 +358,5 @@ def a_host_leaves():
 
 
 STEPS = [no_nftables, no_wireguard, no_root, colliding_range, range_used_up, programs_have_the_port, forward_and_limited_tokens,
-         limited_to_a_stack, upgrade_from_436b2a3, mapped_ports, resolvers_of_the_host, a_host_leaves]
+         limited_to_a_stack, upgrade_from_0_2_0, mapped_ports, resolvers_of_the_host, a_host_leaves]
 finish(lambda: story(*[s for s in STEPS if not sys.argv[1:] or s.__name__ in sys.argv[1:]]))

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Logs and telemetry while one host runs release 436b2a3, whose build is in $KITH_436B2A3. `scripts/soak upgrade` provides it."""
+"""Logs and telemetry while one host runs release 0.2.0, whose build is in $KITH_BUILD_0_2_0. `scripts/soak upgrade` provides it."""
 import os
 import pathlib
 import sys
@@ -12,7 +12,7 @@ SERVICE = 'service: app\ncount: every\nmin_up: 100ms\nrun: {exec: [sh, -c, "echo
 
 class OldPeer(Peer):
     def command(self, *flags):
-        return [os.path.join(os.environ["KITH_436B2A3"], "kithd"), *super().command(*flags)[1:]]
+        return [os.path.join(os.environ["KITH_BUILD_0_2_0"], "kithd"), *super().command(*flags)[1:]]
 
 
 def apply(peer, text):
@@ -45,8 +45,8 @@ def after_the_upgrade_the_old_output_is_searched(cluster):
 
 
 def main():
-    if not os.environ.get("KITH_436B2A3"):
-        raise Skipped("$KITH_436B2A3 is not set")
+    if not os.environ.get("KITH_BUILD_0_2_0"):
+        raise Skipped("$KITH_BUILD_0_2_0 is not set")
     with Cluster(2) as cluster:
         cluster.peers[0] = OldPeer(cluster, 1)
         cluster.start().wait_alive(60)

@@ -248,7 +248,7 @@ def nothing_else_can_be_read(cluster):
 
 
 def an_earlier_release_is_closed(cluster):
-    """The daemon closes the directories that release 436b2a3 left open, and leaves artifacts open."""
+    """The daemon closes the directories that release 0.2.0 left open, and leaves artifacts open."""
     peer = cluster.peers[0]
     for path in [peer.data + "/boxes", *glob.glob(peer.data + "/images/sha256-" + "?" * 64)]:
         os.chmod(path, 0o755)

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-"""Roles, tokens and services that release 436b2a3 stored, with keys that need more permissions now.
+"""Roles, tokens and services that release 0.2.0 stored, with keys that need more permissions now.
 
-It needs a build of that release in $KITH_436B2A3. `scripts/soak upgrade` provides it.
+It needs a build of that release in $KITH_BUILD_0_2_0. `scripts/soak upgrade` provides it.
 """
 import json
 import os
@@ -25,9 +25,9 @@ WORKER = {"service": "a-worker", **serve("WORKER"), "needs": ["b-shop"], "priori
 
 def stored_services_keep_working():
     """They keep their processes and their ingress name; scale and restart work; an apply has to drop the key."""
-    release = os.environ.get("KITH_436B2A3")
+    release = os.environ.get("KITH_BUILD_0_2_0")
     if not release:
-        raise Skipped("$KITH_436B2A3 is not set")
+        raise Skipped("$KITH_BUILD_0_2_0 is not set")
     with NetworkedCluster(1) as cluster:
         provide_haproxy(cluster.folder)
         peer, tokens = cluster.peers[0], {}

@@ -405,11 +405,11 @@ def many_layers(cluster):
     store.compare(reference)
 
 
-def upgrade_from_436b2a3(cluster):
-    """A container of release 436b2a3 keeps running, and starts again from its image while the registry is off."""
-    release = os.environ.get("KITH_436B2A3")
+def upgrade_from_0_2_0(cluster):
+    """A container of release 0.2.0 keeps running, and starts again from its image while the registry is off."""
+    release = os.environ.get("KITH_BUILD_0_2_0")
     if not release:
-        raise Skipped("$KITH_436B2A3 is not set")
+        raise Skipped("$KITH_BUILD_0_2_0 is not set")
     with Cluster(1, build=release) as old:
         peer = old.peers[0]
         store = Store(cluster, peer.data)
@@ -443,7 +443,7 @@ def given_images(cluster):
 
 STEPS = [same_as_whole_unpacking, compressions, sharing_and_sweeping, corrupt_blobs, wrong_diff_id, limits, too_many_layers,
          killed_fetches, full_disk, concurrent_fetches, tag_and_digest, registry_unavailable, other_architecture,
-         certificates, insecure_registry, many_layers, upgrade_from_436b2a3]
+         certificates, insecure_registry, many_layers, upgrade_from_0_2_0]
 
 
 def main():
