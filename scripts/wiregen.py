@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Turn proto/*.toml into C structs, codec tables and docs/protocol.md.
+"""Turn proto/*.toml into C structs, codec tables and docs/internals/protocol.md.
 
     wiregen.py --out DIR PROTO_DIR [NAME...]   write DIR/NAME.h, DIR/NAME.c, DIR/kinds.h, DIR/kinds.c
     wiregen.py --doc FILE PROTO_DIR            write the reference page
@@ -699,7 +699,7 @@ def generate(schema, out):
 
 def check_doc(schema, page):
     if not page.exists() or page.read_text(encoding="utf-8") != doc_page(schema):
-        raise Bad(f"{page} is not current: run scripts/wiregen.py --doc docs/protocol.md proto")
+        raise Bad(f"{page} is not current: run scripts/wiregen.py --doc docs/internals/protocol.md proto")
 
 
 def main():

@@ -3,8 +3,8 @@
 /*
  * libkith: a client of Kith's protocol. It can connect to any host of a cluster, usually the local one.
  *
- * Requests and responses are messages of proto/client.toml (docs/protocol.md), encoded as MessagePack. A handle belongs
- * to one thread and has one request in flight at a time. No call blocks longer than its timeout.
+ * Requests and responses are messages of proto/client.toml (docs/internals/protocol.md), encoded as MessagePack. A
+ * handle belongs to one thread and has one request in flight at a time. No call blocks longer than its timeout.
  */
 #include <stddef.h>
 #include <stdint.h>

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""scripts/lint/protocol.py: docs/protocol.md is what scripts/wiregen.py makes of proto/."""
+"""scripts/lint/protocol.py: docs/internals/protocol.md is what scripts/wiregen.py makes of proto/."""
 import os
 import subprocess
 import sys
@@ -15,5 +15,5 @@ def check(root, document):
 
 
 if __name__ == "__main__":
-    layers.finish(check(layers.ROOT, os.path.join(layers.ROOT, "docs/protocol.md")),
-                 "Write it again: scripts/wiregen.py --doc docs/protocol.md proto")
+    layers.finish(check(layers.ROOT, os.path.join(layers.ROOT, "docs/internals/protocol.md")),
+                 "Write it again: scripts/wiregen.py --doc docs/internals/protocol.md proto")

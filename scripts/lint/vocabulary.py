@@ -16,7 +16,7 @@ import layers  # noqa: E402
 
 LIST = "scripts/lint/vocabulary.txt"
 SINCE = "436b2a3"
-EXEMPT = (LIST, "scripts/lint/user_text.py", "scripts/lint/selftest.py", "docs/protocol.md", "test/fuzz/seeds/")
+EXEMPT = (LIST, "scripts/lint/user_text.py", "scripts/lint/selftest.py", "docs/internals/protocol.md", "test/fuzz/seeds/")
 CODE = (".c", ".h", ".py", ".js", ".build")
 PROSE_IN_CODE = re.compile(r'^\s*\* .*|/\*.*|//.*|#\s.*|""".*|"(?:\\.|[^"\\])* (?:\\.|[^"\\])*"')
 DECLARED_NAME = re.compile(r'(member|label) = "\w+"')  # an identifier, in C or in traces

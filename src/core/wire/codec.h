@@ -3,7 +3,7 @@
 /*
  * The runtime of the generated codecs. scripts/wiregen.py turns proto/NAME.toml into C structs and
  * the tables below; this module writes, reads and checks any struct by its table, over msgpack-c.
- * docs/protocol.md has the rules of the encoding and every message.
+ * docs/internals/protocol.md has the rules of the encoding and every message.
  *
  * Canonical: equal structs give equal bytes. Reading allocates only after skim() has bounded it,
  * by at most 48 times the input's size for a moment, and lists in the caller's arena for as long as

@@ -1,5 +1,5 @@
 /*
- * Hosts by their distance. Each has a place in the space of round trips (docs/protocol.md, coord); those that are near one another are one spot here. The
+ * Hosts by their distance. Each has a place in the space of round trips (docs/internals/protocol.md, coord); those that are near one another are one spot here. The
  * spots are drawn on the plane in which they differ most, and a table says the same in numbers.
  */
 import {hostState} from "./health.js";
