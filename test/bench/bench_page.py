@@ -1,9 +1,10 @@
-"""`scripts/bench page [NAME...]`: runs the benchmarks of docs/internals/benchmarks.md, and rewrites their tables.
+"""`scripts/bench page [NAME...]`: runs the benchmarks of bench_page.toml, and publishes their results.
 
-A table stands between `<!-- scripts/bench NAME OPTIONS -->` and `<!-- end -->`. It has every row that the benchmark
-prints, whether it meets its target or not. A benchmark that does not run to its end keeps its former table.
+docs/internals/benchmarks.csv gets every row, whether it meets its target or not. docs/internals/benchmarks.md gets the rows
+that bench_page.toml selects, between `<!-- results: TABLE -->` and `<!-- end -->`. A benchmark that does not run to its end
+keeps its former results. `scripts/bench page --render` runs nothing, and writes the page from the stored results.
 """
-import dataclasses
+import csv
 import datetime
 import json
 import math
@@ -14,22 +15,18 @@ import shlex
 import subprocess
 import sys
 import time
-from collections.abc import Callable
+import tomllib
 from typing import Any
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 PAGE = pathlib.Path(ROOT, "docs/internals/benchmarks.md")
-BLOCK = re.compile(r"^(<!-- scripts/bench (.+) -->\n)(?:(?!<!--).*\n)*?(<!-- end -->)$", re.M)
+DATA = PAGE.with_suffix(".csv")
+CONFIG = tomllib.loads(pathlib.Path(__file__).with_suffix(".toml").read_text(encoding="utf-8"))
+BLOCK = re.compile(r"^(<!-- results: (.+) -->\n)(?:(?!<!--).*\n)*?(<!-- end -->)$", re.M)
 DIGITS = 3
 
 Row = dict[str, Any]  # a line of `scripts/bench -o json`
-
-
-@dataclasses.dataclass
-class Outcome:
-    page: str
-    measured: list[str]
-    failed: list[str]
+Result = dict[str, str]  # a line of the data file
 
 
 def number(value: float | None) -> str:
@@ -46,46 +43,48 @@ def amount(value: float | None, unit: str) -> str:
 
 def target(row: Row) -> str:
     if row["ok"] is None or row["must"] is None:
-        return "**missed**" if row["ok"] is False else ""
+        return "missed" if row["ok"] is False else ""
     limit = number(row["must"]) if row["peer"] and not row["must_own"] else amount(row["must"], row["unit"])
-    return f"at most {limit}" + ("" if row["ok"] else ": **missed**")
+    return f"at most {limit}" + ("" if row["ok"] else ": missed")
 
 
-def table(rows: list[Row]) -> str:
-    """Columns without any value are left out."""
-    peers = {row["peer"] for row in rows if row["peer"]}
-    columns = {
-        "case": [row["case"] for row in rows],
-        "measurement": [row["metric"] for row in rows],
-        "Kith": [amount(row["kith"], row["unit"]) for row in rows],
-        "compared with": [row["peer"] or "" for row in rows] if len(peers) > 1 else [],
-        min(peers) if len(peers) == 1 else "its result": [amount(row["peer_value"], row["unit"]) for row in rows],
-        "ratio": [number(row["ratio"]) for row in rows],
-        "n": [str(row["n"]) for row in rows],
-        "target": [target(row) for row in rows],
-    }
-    shown = [[title, "---", *cells] for title, cells in columns.items() if any(cells)]
-    return "".join("| " + " | ".join(cell.replace("|", "\\|") for cell in line) + " |\n" for line in zip(*shown))
+def to_result(command: str, row: Row, hardware: str) -> Result:
+    return {"command": command, "case": row["case"], "measurement": row["metric"], "kith": amount(row["kith"], row["unit"]),
+            "peer": row["peer"] or "", "peer_result": amount(row["peer_value"], row["unit"]), "ratio": number(row["ratio"]),
+            "n": str(row["n"]), "target": target(row), "date": str(datetime.date.today()), "hardware": hardware}
 
 
-def benchmarks_of(page: str) -> list[str]:
-    return list(dict.fromkeys(found[2].split()[0] for found in BLOCK.finditer(page)))
+def benchmark_name(command: str) -> str:
+    return command.split()[0]
 
 
-def rewrite(page: str, names: list[str], measure: Callable[[str], list[Row]], origin: str) -> Outcome:
-    """`measure` takes a benchmark's arguments, and returns no rows if it failed. No names mean all benchmarks."""
-    measured: list[str] = []
-    failed: list[str] = []
+def read_results() -> list[Result]:
+    with DATA.open(encoding="utf-8", newline="") as file:
+        return list(csv.DictReader(file))
 
-    def block(found: re.Match[str]) -> str:
-        begin, arguments, end = found.groups()
-        if names and arguments.split()[0] not in names:
-            return found[0]
-        rows = measure(arguments)
-        (measured if rows else failed).append(arguments)
-        return f"{begin}`scripts/bench {arguments}`\n\n{table(rows)}\n{origin}\n{end}" if rows else found[0]
 
-    return Outcome(BLOCK.sub(block, page), measured, failed)
+def store_results(command: str, new: list[Result]) -> None:
+    """Replaces the results of one command, and drops those of commands that are no longer listed."""
+    results = [result for result in read_results() if result["command"] != command] + new
+    with DATA.open("w", encoding="utf-8", newline="") as file:
+        writer = csv.DictWriter(file, list(new[0]), lineterminator="\n")
+        writer.writeheader()
+        writer.writerows(result for listed in CONFIG["commands"] for result in results if result["command"] == listed)
+
+
+def render(page: str, results: list[Result]) -> str:
+    """KeyError: a selected row has no result."""
+    by_key = {(benchmark_name(result["command"]), result["case"], result["measurement"]): result for result in results}
+
+    def render_table(found: re.Match[str]) -> str:
+        lines = [["measurement", "Kith", "compared with", "n", "benchmark"], ["---"] * 5]
+        for title, benchmark, case, measurement in CONFIG["tables"][found[2]]:
+            result = by_key[benchmark, case, measurement]
+            other = f"{result['peer']}: {result['peer_result']}" if result["peer_result"] else ""
+            lines.append([title, result["kith"], other, result["n"], f"`{benchmark}`"])
+        return found[1] + "".join("| " + " | ".join(line) + " |\n" for line in lines) + found[3]
+
+    return BLOCK.sub(render_table, page)
 
 
 def run_benchmark(arguments: str) -> list[Row]:
@@ -98,29 +97,33 @@ def run_benchmark(arguments: str) -> list[Row]:
     return [json.loads(line) for line in done.stdout.splitlines() if line.startswith("{")]
 
 
-def origin_of_results() -> str:
+def describe_hardware() -> str:
     with open("/proc/cpuinfo", encoding="utf-8") as file:
         model = re.search(r"^model name\s*: (.+)$", file.read(), re.M)
-    return f"Measured on {datetime.date.today()} with {len(os.sched_getaffinity(0))} cores" + (f" ({model[1]})." if model else ".")
+    return f"{len(os.sched_getaffinity(0))} cores" + (f" ({model[1]})" if model else "")
 
 
 def main(names: list[str]) -> int:
-    known = benchmarks_of(PAGE.read_text(encoding="utf-8"))
+    known = dict.fromkeys(map(benchmark_name, CONFIG["commands"]))
     for name in names:
-        if name not in known:
-            print(f"scripts/bench page: the page has no generated table for {name}. It has: {', '.join(known)}", file=sys.stderr)
+        if name not in known and name != "--render":
+            print(f"scripts/bench page: there is no benchmark {name}. There are: {', '.join(known)}", file=sys.stderr)
             return 2
-    measured: list[str] = []
-    failed: list[str] = []
-    for name in names or known:  # The whole takes hours, so an interruption keeps what has been measured.
-        outcome = rewrite(PAGE.read_text(encoding="utf-8"), [name], run_benchmark, origin_of_results())
-        PAGE.write_text(outcome.page, encoding="utf-8")
-        measured += outcome.measured
-        failed += outcome.failed
-    for arguments in failed:
-        print(f"scripts/bench page: `{arguments}` did not run to its end, and keeps its former table", file=sys.stderr)
-    print(f"{len(measured)} tables rewritten, {len(failed)} not")
-    return 1 if failed else 0
+    problems = []
+    for command in CONFIG["commands"]:  # The whole takes hours, so an interruption keeps what has been measured.
+        if names and benchmark_name(command) not in names:
+            continue
+        if rows := run_benchmark(command):
+            store_results(command, [to_result(command, row, describe_hardware()) for row in rows])
+        else:
+            problems.append(f"`{command}` did not run to its end, and keeps its former results")
+    try:
+        PAGE.write_text(render(PAGE.read_text(encoding="utf-8"), read_results()), encoding="utf-8")
+    except KeyError as key:
+        problems.append(f"the page is unchanged, because there is no result {key}. Correct test/bench/bench_page.toml")
+    for problem in problems:
+        print("scripts/bench page: " + problem, file=sys.stderr)
+    return 1 if problems else 0
 
 
 if __name__ == "__main__":

@@ -2,8 +2,12 @@
 """`scripts/bench page`: the tables that it writes, and what it leaves alone."""
 import json
 import os
+import pathlib
+import shutil
 import sys
+import tempfile
 import unittest
+from unittest import mock
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../bench"))
@@ -11,56 +15,50 @@ import bench  # noqa: E402
 import bench_page  # noqa: E402
 from bench_rows import Rows  # noqa: E402
 
-PAGE = """# Benchmarks
 
-<!-- scripts/bench first --n 3 -->
-old first
-<!-- end -->
-
-Text between.
-
-<!-- scripts/bench second -->
-old second
-<!-- end -->
-"""
-
-
-def measure(_arguments):
-    rows = Rows("first", "serf 1")
-    row = rows.row("3 hosts", "start", "s", 0.5, versus=True)
+def measure(metric: str) -> list[bench_page.Row]:
+    rows = Rows("dns", "knot 9")
+    row = rows.row("SRV, one thread, against knot", metric, "s", 0.5, versus=True)
     row.kith_values.append(0.33333)
     row.peer_values.append(0.5)
-    rows.add("3 hosts", "in | out", "n", 12345.6, 20000)
+    rows.add("3 hosts", "not selected", "n", 12345.6, 20000)
     return [json.loads(rows.as_json(row)) for row in rows.rows.values()]
 
 
 class Page(unittest.TestCase):
-    def test_a_table_has_the_missed_rows_too(self):
-        self.assertEqual(bench_page.table(measure("")),
-                         "| case | measurement | Kith | serf 1 | ratio | n | target |\n"
-                         "| --- | --- | --- | --- | --- | --- | --- |\n"
-                         "| 3 hosts | start | 0.333 s | 0.5 s | 0.667 | 1 | at most 0.5: **missed** |\n"
-                         "| 3 hosts | in \\| out | 12,346 |  |  | 1 | at most 20,000 |\n")
+    def setUp(self) -> None:
+        directory = self.enterContext(tempfile.TemporaryDirectory())
+        for name in ("PAGE", "DATA"):
+            self.enterContext(mock.patch.object(bench_page, name, pathlib.Path(shutil.copy(getattr(bench_page, name), directory))))
+        self.page, self.results = bench_page.PAGE.read_text(), bench_page.read_results()
 
-    def test_only_the_named_tables_change(self):
-        outcome = bench_page.rewrite(PAGE, ["first"], measure, "Measured.")
-        table = "`scripts/bench first --n 3`\n\n" + bench_page.table(measure("")) + "\nMeasured."
-        self.assertEqual(outcome.page, PAGE.replace("old first", table))
-        self.assertEqual(bench_page.rewrite(outcome.page, ["first"], measure, "Measured.").page, outcome.page)
+    def run_dns(self, rows: list[bench_page.Row]) -> int:
+        with mock.patch.object(bench_page, "run_benchmark", return_value=rows):
+            return bench_page.main(["dns"])
 
-    def test_a_failed_benchmark_keeps_its_table(self):
-        outcome = bench_page.rewrite(PAGE, [], lambda arguments: measure("") if arguments == "second" else [], "Measured.")
-        self.assertEqual((outcome.measured, outcome.failed), (["second"], ["first --n 3"]))
-        self.assertIn("old first", outcome.page)
-        self.assertNotIn("old second", outcome.page)
+    def test_the_data_file_gets_all_rows_and_the_page_the_selected_ones(self) -> None:
+        self.assertEqual(self.run_dns(measure("time for each query, at full rate")), 0)
+        results = bench_page.read_results()
+        self.assertEqual([(result["kith"], result["target"]) for result in results if result not in self.results],
+                         [("0.333 s", "at most 0.5: missed"), ("12,346", "at most 20,000")])
+        self.assertEqual({result["command"].split()[0] for result in self.results if result not in results}, {"dns"})
+        self.assertEqual(set(bench_page.PAGE.read_text().splitlines()) - set(self.page.splitlines()),
+                         {"| server time for a DNS query | 0.333 s | knot 9: 0.5 s | 1 | `dns` |"})
 
-    def test_every_marker_of_the_real_page_is_closed(self):
-        with open(bench_page.PAGE, encoding="utf-8") as file:
-            page = file.read()
-        self.assertEqual(len(bench_page.BLOCK.findall(page)), page.count("<!-- scripts/bench"))
+    def test_a_failed_benchmark_keeps_its_results(self) -> None:
+        self.assertEqual(self.run_dns([]), 1)
+        self.assertEqual((bench_page.PAGE.read_text(), bench_page.read_results()), (self.page, self.results))
 
-    def test_the_real_page_has_every_benchmark(self):
-        self.assertCountEqual(bench_page.benchmarks_of(bench_page.PAGE.read_text(encoding="utf-8")), [*bench.BENCHES, "gossip"])
+    def test_a_selected_row_without_a_result_is_an_error(self) -> None:
+        self.assertEqual(self.run_dns(measure("renamed")), 1)
+        self.assertEqual(bench_page.PAGE.read_text(), self.page)
+
+    def test_the_page_shows_the_stored_results(self) -> None:
+        self.assertEqual([found[2] for found in bench_page.BLOCK.finditer(self.page)], list(bench_page.CONFIG["tables"]))
+        self.assertEqual(bench_page.render(self.page, self.results), self.page)
+
+    def test_every_benchmark_is_listed(self) -> None:
+        self.assertEqual(set(map(bench_page.benchmark_name, bench_page.CONFIG["commands"])), {*bench.BENCHES, "gossip"})
 
 
 if __name__ == "__main__":
