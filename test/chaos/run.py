@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Random faults on five real hosts, under workloads that check docs/concepts/consistency-and-partitions.md. Needs root.
+"""Random faults on five real hosts, under workloads that check docs/internals/guarantees.md. Needs root.
 
 Without WORKLOADs it runs the controls, which have to fail, and then all workloads in groups, for --minutes in all. A run fails
 on a violation, on a daemon that aborts or hangs, and if the cluster is not healthy within 15 s after the last fault. Then its
