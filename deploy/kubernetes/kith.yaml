@@ -1,5 +1,5 @@
 # Kith on each node of a Kubernetes cluster, with the node's network: its services are reachable at the nodes' addresses, from
-# pods too. docs/getting-started/install.md explains how to install it.
+# pods too. docs/guides/operate/installation.md explains how to install it.
 apiVersion: v1
 kind: Namespace
 metadata:

@@ -23,6 +23,14 @@ def pages() -> list[str]:
     return ["README.md", *sorted(str(path.relative_to(ROOT)) for path in found)]
 
 
+def section(text: str, title: str) -> str:
+    """The section with this second-level heading. ValueError: the page has none."""
+    found = re.search(r"^## %s\n.*?(?=^## |\Z)" % re.escape(title), text, re.M | re.S)
+    if not found:
+        raise ValueError("there is no section " + title)
+    return found[0]
+
+
 def blocks(text: str) -> list[str]:
     return [textwrap.dedent(block) for block in BLOCK.findall(text)]
 

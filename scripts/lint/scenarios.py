@@ -10,15 +10,17 @@ import manual  # noqa: E402
 
 
 def check(pages: dict[str, str], sources: str) -> list[str]:
-    covered = set(re.findall(r'^@scenario\("([^"]+)"', sources, re.M))
+    covered = set(re.findall(r'^@scenario\("([^"#]+)#?([^"]*)"', sources, re.M))
     problems = []
     for path, text in pages.items():
         try:
-            if manual.commands(text) and path not in covered:
+            for title in (title for page, title in covered if page == path and title):
+                text = text.replace(manual.section(text, title), "")
+            if manual.commands(text) and (path, "") not in covered:
                 problems.append(f"{path}: no scenario runs its commands")
         except ValueError as error:
             problems.append(f"{path}: {error}")
-    return problems + [f"test/manual: there is no page {path}" for path in sorted(covered - set(pages))]
+    return problems + [f"test/manual: there is no page {path}" for path in sorted({page for page, _ in covered} - set(pages))]
 
 
 if __name__ == "__main__":

@@ -18,6 +18,7 @@ import exports
 import format as formatting
 import functions
 import includes
+import limits
 import openapi
 import pages
 import permissions
@@ -395,6 +396,22 @@ def tables_of_ports_not_current(_root):
 
 
 @case
+def table_of_limits_not_current(_root: str) -> None:
+    page, values = layers.read(layers.ROOT, limits.PAGE), limits.read_constants(layers.ROOT)
+    assert limits.check(page, values) == []
+    only(limits.check(page, values | {"VOLUMES_MAX": {"7u"}}), "not current")
+    only(limits.check(page, values | {"VOLUMES_MAX": set()}), "VOLUMES_MAX")
+
+
+@case
+def section_without_a_scenario(_root: str) -> None:
+    texts = {"a.md": "## One\n\n    kith status\n\n## Two\n\n    kith members\n"}
+    assert scenarios.check(texts, '@scenario("a.md#One")\n@scenario("a.md#Two")') == []
+    only(scenarios.check(texts, '@scenario("a.md#One")'), "no scenario")
+    only(scenarios.check(texts, '@scenario("a.md#Three")'), "no section")
+
+
+@case
 def page_without_a_scenario(_root):
     pages = {"a.md": "Run:\n\n    kith status\n", "b.md": "Save:\n\n    service: web\n"}
     assert scenarios.check(pages, '@scenario("a.md")') == []
@@ -407,7 +424,7 @@ def page_without_a_scenario(_root):
 def protocol_page_not_current(root):
     shutil.copytree(os.path.join(layers.ROOT, "proto"), os.path.join(root, "proto"))
     page = os.path.join(root, "protocol.md")
-    shutil.copy(os.path.join(layers.ROOT, "docs/protocol.md"), page)
+    shutil.copy(os.path.join(layers.ROOT, "docs/internals/protocol.md"), page)
     assert protocol.check(root, page) == []
     with open(page, "a", encoding="utf-8") as file:
         file.write("by hand\n")

@@ -4,10 +4,9 @@ import pathlib
 from cluster import expect
 from drivers.pebble import PROVIDER_PORT
 from page import scenario
-from projects import DATABASE, PROCESS, WEB, deploy, enter, expect_rows, lose, write_rows
+from projects import PROCESS, deploy, enter
 
 DOCKER = '#!/bin/sh\ncase "$1 $2" in "volume ls") echo shop_db;; "volume inspect") echo "local 0 /root/pgdata";; esac\n'
-SERVER = '#!/bin/sh\nexec python3 -m http.server --bind "${1%:*}" "${1##*:}"\n'
 
 
 def install_program(lab, path, text):
@@ -18,32 +17,24 @@ def install_program(lab, path, text):
 @scenario("docs/guides/deploy/autoscaling.md")
 def autoscaling(page, lab):
     lab.provide_images("example/web:1")
-    page.save("web.yaml", "service: web")
-    page.run("kith why web")
-    expect("endpoints", len(page.query("endpoints web")), 2)
-    page.run("kith scale backtest", retry_s=120)
-    page.inline("kith scale web 8")
     deploy(page, "shop", page.block("services:"))
-    page.inline("kith import compose --stack shop compose.yaml > web.yaml")
-    page.await_output("kith scale backtest web.yaml --since 2d", "shop-web")
+    page.run("kith why web")
+    expect("instances", len(page.query("instances shop-web")), 2)
+    page.run("kith scale backtest", shows="shop-web", retry_s=120)
+    page.inline("kith scale web 8")
 
 
 @scenario("docs/guides/deploy/canary.md")
 def canary(page, lab):
     lab.provide_images("example/api:1", "example/api:2")
-    stable = page.block("service: api\n") + "ingress: shop.example\n"
-    page.apply(stable.replace("traffic:", "# traffic:"))
-    page.save("api-v2.yaml", "service: api-v2")
-    page.terminal.write("api.yaml", stable)
-    page.run("kith apply api.yaml")
-    page.await_output("curl -s 'http://shop.example/?[1-50]'", "example/api:2")
+    requests = "curl -s -H 'Host: api.example' 'http://a/?[1-50]'"
+    enter(page, "shop", page.block("name: shop"))
+    page.run("kith deploy")
+    page.await_output(requests, "example/api:2")
     page.run("kith why api", shows="api-v2 gets 10 %")
-    page.until("kith apply api.yaml --wait")
-    page.do("sed -i '/traffic:/d; s/api:1/api:2/' api.yaml")
-    page.run("kith rm api-v2")
-    expect("responses", page.do("curl -s 'http://shop.example/?[1-50]'"), "example/api:2" * 50)
-    deploy(page, "shop", page.block("name: shop"))
-    page.await_output("curl -s -H 'Host: api.example' 'http://a/?[1-50]'", "example/api:2")
+    page.do("sed -i '/^  api-v2:/,$d; s/, traffic: {[^}]*}//; s/api:1/api:2/' compose.yaml")
+    page.run("kith deploy --remove-orphans")
+    page.await_output(requests, "example/api:2" * 50)
 
 
 @scenario("docs/guides/deploy/config-files.md")
@@ -56,22 +47,29 @@ def config_files(page, lab):
         lab.provide_nats(host)
     page.apply(page.block("service: nats"))
     page.await_output("kith logs nats", "Route connection created")
+    lab.provide_images("nginx:1.25")
+    deploy(page, "shop", page.block("services:"))
+    expect("the file", page.do("kith exec web -- cat /srv/robots.txt"), "User-agent: *")
 
 
 @scenario("docs/guides/deploy/containers.md")
 def containers(page, lab):
     lab.provide_images("nginx:1.25")
+    enter(page, "shop", page.block("services:"))
+    page.run("kith logs web", shows="listening")
+    page.run("kith exec", stdin="cat /srv/index.html", shows="nginx:1.25")
+    page.await_output("curl http://a:8080/", "nginx:1.25")
+    page.do("kith down && cd")
     page.save("web.yaml", "service: web")
     if "memory" not in lab.host("a").do("cat /sys/fs/cgroup/cgroup.controllers"):  # it is bound to cgroup v1 on this machine
         page.do("sed -i /^resources:/d web.yaml")
-    page.run("kith logs web", shows="listening")
-    page.run("kith exec", stdin="cat /srv/index.html", shows="nginx:1.25")
+    page.do("kith apply web.yaml --wait")
 
 
 @scenario("docs/guides/deploy/cron-jobs.md")
 def cron_jobs(page, lab):
     lab.provide_images("busybox:1.36")
-    page.save("nightly.yaml", "service: nightly")
+    enter(page, "shop", page.block("services:"))
     page.run("kith run nightly", shows="done")
     page.run("kith jobs", shows="nightly")
     for text in ("kith jobs nightly", "kith stop nightly", "kith start nightly"):
@@ -96,7 +94,7 @@ def https(page, lab):
     page.replacements["--accept-terms"] = "--accept-terms " + flags
     page.run("kith certs enable")
     enter(page, "shop", page.block("services:"))
-    page.inline("kith deploy")
+    page.run("kith deploy")
     page.run("kith certs", shows="valid", retry_s=120)
     page.run("curl", shows="example/web:1", retry_s=30)
 
@@ -121,7 +119,7 @@ def https(page, lab):
 @scenario("docs/guides/deploy/images.md")
 def images(page, lab):
     lab.provide_images("example/web:1")
-    enter(page, "shop", "services:\n  web:\n    build: .\n")
+    enter(page, "shop", page.block("services:"))
     page.do("echo FROM example/web:1 > Dockerfile && buildah build -t app:1.4 . && buildah push app:1.4 oci:layout:app"
             " && buildah push app:1.4 docker-archive:app.tar:app:1.4 && echo secret > token.txt")
     page.run("kith images ", shows="shop-web")
@@ -131,14 +129,14 @@ def images(page, lab):
 
 @scenario("docs/guides/deploy/ingress.md")
 def ingress(page, lab):
-    install_program(lab, "/srv/shop", SERVER)
+    lab.provide_images("example/web:1")
     install_program(lab, "/usr/local/bin/assign-address", '#!/bin/sh\necho "$1 $API_TOKEN" > /mnt/backups/assigned\n')
     page.replacements.update({"192.0.2.1": "10.0.0.1", "192.0.2.10": "10.0.0.100", "web1,web2": "a,b"})
     lab.host("a").do("echo 'tag: {role: edge}' >> /etc/kith/kithd.yaml && systemctl restart kithd")
-    page.apply(page.block("service: shop"))
-    page.run("curl", shows="Directory listing", retry_s=60)
+    deploy(page, "shop", page.block("services:"))
+    page.run("curl", shows="example/web:1", retry_s=60)
     page.run("kith ingress address 192")
-    page.await_output("curl -m 2 -H 'Host: shop.example' http://10.0.0.100/", "Directory listing")
+    page.await_output("curl -m 2 -H 'Host: shop.example' http://10.0.0.100/", "example/web:1")
     page.do("kith secret set cloud-token", "secret")
     page.run("kith ingress address 203")
     page.await_output("cat /mnt/backups/assigned", "203.0.113.10 secret")
@@ -147,10 +145,9 @@ def ingress(page, lab):
 @scenario("docs/guides/deploy/rolling-updates.md")
 def rolling_updates(page, lab):
     lab.provide_images("example/web:1", "example/api:2")
-    page.apply(WEB % ("web", 2))
-    page.terminal.write("web.yaml", (WEB % ("web", 2)).replace("web:1", "api:2") + page.block("min_up"))
-    page.run("kith diff", shows="example/api:2")
-    page.run("kith rollout", shows="example/web:1")
+    deploy(page, "shop", page.block("services:"))
+    page.do("sed -i s/web:1/api:2/ compose.yaml")
+    page.run("kith rollout", shows="example/api:2")
     page.run("kith rollback")
     expect("the image", page.do("kith exec web/1 -- cat /srv/index.html"), "example/web:1")
 
@@ -172,11 +169,10 @@ def secrets(page, lab):
 
 @scenario("docs/guides/deploy/volumes.md")
 def volumes(page, lab):
-    lab.provide_images("wordpress:6", "postgres:16")
-    page.terminal.write("php.ini", "memory_limit = 64M\n")
-    page.save("wordpress.yaml", "service: wordpress")
-    page.do("kith apply wordpress.yaml --wait")
-    page.run("kith volumes", varying=("HOST", "SIZE"), retry_s=30)
+    lab.provide_images("wordpress:6")
+    enter(page, "blog", page.block("services:"))
+    page.run("kith volumes", shows="blog_uploads")
+    page.do("cd")
 
     page.terminal.write("pgdata/rows", "imported\n")
     page.run("kith volume import shop_db ./pgdata")
@@ -186,15 +182,3 @@ def volumes(page, lab):
     page.do("kith volume rm shop_db")
     page.terminal.write("/usr/local/bin/docker", DOCKER)
     page.run("sudo kith volume import")
-
-    page.do("rm /usr/local/bin/docker && kith volume move shop_db c --wait")
-    deploy(page, "shop", DATABASE % "{}")
-    page.do("kith volume move shop_rows c --wait")
-    write_rows(page, "shop-db", "saved")
-    [volume] = page.query("volumes shop")
-    page.do("rsync -a c:/var/lib/kith/data ~/old-data/")
-    lose(page, lab, "c")
-    page.replacements.update({"OLD-DATA": "~/old-data", "ID": volume["id"]})
-    page.run("kith volumes shop", shows=volume["id"])
-    page.run("kith deploy")
-    expect_rows(page, "shop-db", "saved")

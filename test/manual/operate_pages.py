@@ -7,16 +7,6 @@ from lab import PACKAGES
 from page import scenario
 from projects import DATABASE, PROCESS, WEB, deploy, enter, expect_rows, lose, write_rows
 
-BACKED_UP = DATABASE % "{backup: /mnt/backups}"
-BLOG = BACKED_UP.replace("volumes: {rows: {}}\n", """  wordpress:
-    image: wordpress:6
-    volumes: [uploads:/uploads]
-    secrets: [cookie_key]
-    x-kith: {backup: /mnt/backups}
-volumes: {rows: {}, uploads: {}}
-secrets: {cookie_key: {external: true}}
-""")
-
 
 def on_first_host(page, lab):
     page.terminal = lab.terminal("a")
@@ -57,14 +47,14 @@ def auto_remediation(page, _lab):
     page.inline("kith heal flows --file", shows="budget: 5")
 
 
-@scenario("docs/guides/operate/backup-restore.md", servers=6)
+@scenario("docs/guides/operate/backup-restore.md")
 def backup_restore(page, lab):
-    lab.provide_images("postgres:16", "wordpress:6")
+    lab.provide_images("postgres:16")
     page.run("kith backups init")
     compose = page.block("services:") + "volumes: {rows: {}}\n"
     deploy(page, "staging", compose)
     deploy(page, "shop", compose)
-    page.do("kith volume move shop_rows c --wait && cp ~/.ssh/id_ed25519 backup-key")
+    page.do("cp ~/.ssh/id_ed25519 backup-key")
     write_rows(page, "shop-db", "saved")
     page.replacements["SERVICE"] = "shop-db"
     for text in ("kith backups run SERVICE", "kith backups ls SERVICE"):
@@ -78,41 +68,6 @@ def backup_restore(page, lab):
         expect_rows(page, "shop-db", "saved")
     page.run("kith restore -p staging")
     expect_rows(page, "staging-db", "saved")
-
-    lose(page, lab, "c")
-    page.run("kith restore -p shop db")
-    expect_rows(page, "shop-db", "saved")
-
-    page.do("kith secret set cookie-key", "key")
-    deploy(page, "blog", BLOG)
-    write_rows(page, "blog-db", "posts")
-    page.do("kith backups run blog-db && kith backups run blog-wordpress")
-    for name in "ab":
-        lab.host(name).power_off()
-    page.run("kith restore blog-wordpress")
-    expect_rows(page, "blog-db", "posts")
-    expect("the secret", page.do("kith exec blog-wordpress -- cat /run/secrets/cookie_key"), "key")
-    page.replacements["-p shop"] = "-p blog"
-
-
-@scenario("docs/guides/operate/cluster-state-backup.md", servers=6, setup=False)
-def cluster_state_backup(page, lab):
-    lab.install()
-    page.do("kith setup root@d root@e root@f")
-    page.apply(PROCESS % "web")
-    page.run("sudo kith backup", on=lab.terminal("d"))
-    page.do("scp d:kith.backup .")
-    for name in "def":
-        lab.host(name).power_off()
-    page.run("kith join-token create --founder")
-    page.do("scp founder.token kith.backup kith_*.deb a:")
-    page.terminal = lab.terminal("a")
-    page.run("systemctl enable")
-    page.inline("kith services", shows="web", retry_s=60)
-    page.until("kith join-token")
-    page.terminal = lab.me
-    page.until(None)
-    page.inline("kith status", retry_s=120)
 
 
 @scenario("docs/guides/operate/dashboard.md")
@@ -169,32 +124,6 @@ def monitoring(page, lab):
     expect("fields that the response lacks", (set(shown) - set(found), set(shown["series"][0]) - set(found["series"][0])), (set(), set()))
 
 
-@scenario("docs/guides/operate/replace-a-host.md", servers=4)
-def replace_a_host(page, lab):
-    lab.provide_images("postgres:16")
-    page.do("kith backups init")
-    deploy(page, "copied", DATABASE % "{data: {copies: 1, every: 1s, failover: manual}}")
-    deploy(page, "shop", BACKED_UP)
-    page.do("cd")
-    page.apply("service: db\nrun: {image: postgres:16}\nvolumes: [{data: /var/lib/postgresql/data}]\nbackup: /mnt/backups\nmin_up: 1s\n")
-    page.await_output("kith volume move copied_rows b --wait", "manual")
-    page.do("kith volume move shop_rows b --wait && kith move db/0 b --wait")
-    for service in ("copied-db", "shop-db", "db"):
-        write_rows(page, service, "saved")
-    page.do("kith backups run shop-db && kith backups run db && sleep 5")
-    lose(page, lab, "b")
-    page.run("kith status", status=1, shows="b is dead")
-    page.run("kith volumes", shows="unavailable")
-    for _ in range(2):
-        page.run("kith voters reset", status=1, shows="majority")  # the page says to skip this step
-    page.replacements["shop_rows --wait"] = "copied_rows --wait"
-    page.run("kith status", retry_s=60)
-    for service in ("copied-db", "shop-db", "db"):
-        expect_rows(page, service, "saved")
-    page.await_output("kith context show", "root@d")
-    expect("hosts", sorted(m["name"] for m in page.query("members") if m["state"] == "alive"), ["a", "c", "d"])
-
-
 @scenario("docs/guides/operate/rotate-keys.md", servers=4)
 def rotate_keys(page, lab):
     page.do("kith setup root@d")
@@ -240,8 +169,7 @@ def standby_copies(page, lab):
     lose(page, lab, volume["host"])
     page.run("kith volume promote")
     expect_rows(page, "shop-db", "copied")
-    page.replacements["ID"] = volume["id"]
-    page.run("ls -ld", on=lab.terminal(other))
+    lab.terminal(other).do("ls -ld /var/lib/kith/data/_pool/*/live-*/" + volume["id"])  # the path that recovery.md gives
 
 
 @scenario("docs/guides/operate/undo-changes.md")

@@ -13,7 +13,7 @@ SCENARIOS = {}
 
 
 def scenario(path, servers=3, setup=True):
-    """With `setup`, the hosts a, b and c are a cluster already."""
+    """With `setup`, the hosts a, b and c are a cluster already. `PATH#TITLE` follows only that section of the page."""
     def register(function):
         SCENARIOS[path] = (function, servers, setup)
         return function
@@ -22,7 +22,9 @@ def scenario(path, servers=3, setup=True):
 
 class Page:
     def __init__(self, lab, path):
-        self.lab, self.text = lab, (manual.ROOT / path).read_text()
+        path, _, title = path.partition("#")
+        text = (manual.ROOT / path).read_text()
+        self.lab, self.text = lab, manual.section(text, title) if title else text
         self.pending = manual.commands(self.text)
         self.terminal, self.prompts = lab.me, {}
         self.replacements = {"h1": "a", "h2": "b"}  # for placeholders, and for the names and addresses of examples

@@ -1,9 +1,9 @@
-"""README.md and docs/getting-started."""
+"""README.md, docs/getting-started, and the other ways to install."""
 import re
 
 from cluster import expect
-from lab import PACKAGES
-from page import scenario
+from lab import PACKAGES, ManualLab
+from page import Page, scenario
 from projects import STACK, enter
 
 IMAGE_TEST, KUBERNETES_TEST = "test/container/test_image.py", "test/container/test_kubernetes.py"
@@ -79,8 +79,8 @@ def from_compose(page, lab):
     page.inline("kith down --volumes")
 
 
-@scenario("docs/getting-started/install.md", servers=6, setup=False)
-def install(page, lab):
+@scenario("docs/getting-started/install.md", servers=4, setup=False)
+def install(page, _lab):
     page.delegate("scripts/package", "scripts/soak")
     page.run("kith status")
     page.delegate("scripts/package --arch", "scripts/soak")
@@ -88,6 +88,10 @@ def install(page, lab):
     page.inline("kith setup root@d")
     expect("hosts", len(page.query("members")), 4)
 
+
+@scenario("docs/guides/operate/installation.md", servers=6, setup=False)
+def installation(page: Page, lab: ManualLab) -> None:
+    lab.install()
     page.terminal, first, second = lab.terminal(lab.hosts[-1], "admin"), lab.terminal("e"), lab.terminal("f")
     page.replacements.update({"10.0.0.1": "10.0.0.5", "10.0.0.2": "10.0.0.6"})
     page.until("kithd")

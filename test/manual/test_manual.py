@@ -19,6 +19,7 @@ import deploy_pages  # noqa: E402, F401
 import integrate_pages  # noqa: E402, F401
 import multi_cluster_pages  # noqa: E402, F401
 import operate_pages  # noqa: E402, F401
+import recovery_pages  # noqa: E402, F401
 import secure_pages  # noqa: E402, F401
 import starting_pages  # noqa: E402, F401
 

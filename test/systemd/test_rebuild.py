@@ -157,8 +157,8 @@ class Blog:
 
 
 def manual_commands():
-    page = pathlib.Path(ROOT, "docs/guides/operate/backup-restore.md").read_text()
-    section = page.partition("### Rebuilding a cluster")[2].partition("\n#")[0]
+    page = pathlib.Path(ROOT, "docs/guides/operate/recovery.md").read_text()
+    section = page.partition("## Rebuild a cluster from backups")[2].partition("\n#")[0]
     return [line.strip() for line in section.splitlines() if line.startswith("    ")]
 
 

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The steps of docs/guides/deploy/volumes.md that recover a stack's volume after a cluster was restored from a backup."""
+"""The steps of docs/guides/operate/recovery.md that recover a stack's volume after a cluster was restored from a backup."""
 import json
 import os
 import sys
