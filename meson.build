@@ -32,6 +32,20 @@ add_project_arguments(
     language: 'c',
 )
 
+# kithd runs as root and parses network input, and Debian's compilers enable none of these by default. Sanitizers make
+# stricter checks of their own, and do not intercept the fortified functions.
+if get_option('b_sanitize') == 'none'
+    add_project_arguments(
+        '-fstack-protector-strong',
+        cc.get_supported_arguments('-fstack-clash-protection', '-fcf-protection', '-mbranch-protection=standard'),
+        language: 'c',
+    )
+    if get_option('optimization') != '0'
+        add_project_arguments('-U_FORTIFY_SOURCE', '-D_FORTIFY_SOURCE=2', language: 'c')
+    endif
+    add_project_link_arguments('-Wl,-z,relro', '-Wl,-z,now', '-Wl,-z,noexecstack', language: 'c')
+endif
+
 # Static libraries are compiled with -fPIC, for which gcc otherwise inlines no exported function, even in its own file.
 if get_option('optimization') in ['2', '3']
     add_project_arguments(cc.get_supported_arguments('-fno-semantic-interposition'), language: 'c')

@@ -39,6 +39,7 @@ def symbols(archive, flag):
     """The archive's undefined (-u) or externally defined (--defined-only -g) symbols."""
     out = subprocess.run(["nm", *flag, "--format=posix", archive], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, check=True)
     found = {line.split()[0] for line in out.stdout.decode().splitlines() if len(line.split()) >= 2}
+    found = {re.sub(r"^__(\w+)_chk$", r"\1", symbol) for symbol in found}  # _FORTIFY_SOURCE adds a check of the size
     return found - {"_GLOBAL_OFFSET_TABLE_"}  # the linker's own
 
 

@@ -4,7 +4,7 @@
 source_root_dep = declare_dependency(compile_args: '-DKITH_SOURCE_ROOT="@0@"'.format(meson.project_source_root()))
 
 # It is started for every instance and every health check, and loading shared libraries would take longer than its work.
-run_link = get_option('b_sanitize') == 'none' ? ['-static', '-Wl,-z,noseparate-code'] : []
+run_link = get_option('b_sanitize') == 'none' ? ['-static-pie', '-Wl,-z,noseparate-code'] : []
 programs += {'kith-run': {
     'sources': files('kith-run/main.c'),
     'deps': [kith_runner_dep, declare_dependency(link_args: run_link), version_dep],
@@ -24,7 +24,7 @@ programs += {'kith-backup': {
 }}
 programs += {'kith-init': {
     'sources': files('kith-init/main.c'),
-    'deps': [kith_init_dep, declare_dependency(link_args: '-static')],
+    'deps': [kith_init_dep, declare_dependency(link_args: '-static-pie')],
     'options': kith_init_options,
     'install': get_option('libexecdir') / 'kith',
 }}
