@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #define CHUNK      4096
-#define CHUNKS_MAX 32 /* at a time: others want to be read, too */
+#define CHUNKS_MAX 32 /* per call, so that other descriptors are not starved */
 
 int printed_open(struct printed *p, int fds[3])
 {
@@ -18,7 +18,7 @@ int printed_open(struct printed *p, int fds[3])
         close(null);
         return 1;
     }
-    fcntl(ends[0], F_SETFL, O_NONBLOCK); /* the program's end waits, as programs expect */
+    fcntl(ends[0], F_SETFL, O_NONBLOCK); /* the write end stays blocking, as programs expect */
     p->fd = ends[0];
     fds[0] = null;
     fds[1] = fds[2] = ends[1];
@@ -51,7 +51,7 @@ void printed_read(struct printed *p)
 
 void printed_add(struct printed *p, struct buf *text)
 {
-    const char *before = ": "; /* the next character */
+    const char *before = ": "; /* goes before the next visible character */
     printed_read(p);
     for (size_t i = 0; i < p->len; i++) {
         unsigned char at = (unsigned char)p->text[i];

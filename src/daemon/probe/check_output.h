@@ -9,17 +9,18 @@
 #define PRINTED_MAX 240
 
 struct printed {
-    int fd; /* non-blocking, to be read when there is something; -1: nobody prints any more */
+    int fd; /* the pipe's non-blocking read end; -1 once closed */
     char text[PRINTED_MAX];
     size_t len;
 };
 
-/* Descriptors 0, 1 and 2 for the program, to be closed by printed_hand_over() once it has them. 0, or 1 with errno. */
+/* Initializes *p, and fills `fds` with the program's stdin, stdout and stderr. After spawning the program, close
+ * them with check_output_close_child_fds(). Returns 0, or 1 with errno set. */
 int printed_open(struct printed *p, int fds[3]);
 void printed_hand_over(const int fds[3]);
-/* Takes what there is by now. */
+/* Reads the available output without blocking. */
 void printed_read(struct printed *p);
-/* Adds it to the text, as one line with ": " before it. Nothing when nothing was printed. */
+/* Appends ": " and the output, collapsed into one line, to `text`. Appends nothing if there was no output. */
 void printed_add(struct printed *p, struct buf *text);
 void printed_close(struct printed *p);
 

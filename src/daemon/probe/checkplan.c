@@ -9,10 +9,10 @@
 #include <strings.h>
 
 #define GRPC_PATH    "/grpc.health.v1.Health/Check"
-#define GRPC_PREFIX  5u /* before a message: whether it is compressed, and its length */
+#define GRPC_PREFIX  5u /* bytes before a message: the compression flag and the length */
 #define GRPC_SERVING 1
 #define HEADERS_MAX  (CHECK_PLAN_HEADERS_MAX_ITEMS + 3u)
-#define EXCERPT_MAX  160u /* bytes of an answer that people are shown */
+#define EXCERPT_MAX  160u /* bytes of a response body that are shown to users */
 
 void checkplan_deinit(struct checkplan *p)
 {
@@ -20,7 +20,7 @@ void checkplan_deinit(struct checkplan *p)
     p->next = NULL;
 }
 
-/* ---- what is asked ---- */
+/* ---- building the request ---- */
 
 static const struct check_plan *plan_of(const struct checkplan *p)
 {
@@ -42,8 +42,8 @@ static bool says_host(const struct http_call *q)
     return false;
 }
 
-/* By TLS another name is asked for than the target's: the URL gets it, the connection goes to the target all the same,
- * and so does its name as Host. `headers` has a place left. */
+/* Applies the plan's TLS server name (SNI). The name replaces the host in the URL, while the connection and the
+ * default Host header still use the original host. `headers` must have one free element. */
 static void name_server(const struct checkplan *p, struct http_call *q, const char **headers,
                         struct arena *mem)
 {
@@ -133,7 +133,8 @@ static void ask_grpc(const struct checkplan *p, struct http_call *q, struct aren
     q->http2 = true;
 }
 
-/* The peer has checked an address in the target (checkrun.h), but cannot know what a name resolves to. */
+/* The state machine has validated a literal address in the target (checkrun.h), but cannot know what a name resolves
+ * to. */
 static bool may_be_link_local(const struct checkplan *p)
 {
     struct checktarget target;
@@ -163,9 +164,9 @@ void *checkplan_start(struct checkplan *p, struct http_get *h, void *owner, cons
     return request;
 }
 
-/* ---- what it means ---- */
+/* ---- evaluating the response ---- */
 
-/* Of an answer's body, in one line. */
+/* Appends the start of a response body as one line. */
 static void put_excerpt(struct buf *text, struct bytes body)
 {
     struct arena mem = {0};
@@ -232,7 +233,7 @@ static enum checkplan_found judge_http(struct checkplan *p, const struct http_re
     return r->status >= 200 && r->status <= 299 ? CHECKPLAN_GOOD : CHECKPLAN_BAD;
 }
 
-/* HealthCheckResponse: field 1 is a number. */
+/* Returns field 1 of a HealthCheckResponse, the serving status, or 0 if the body does not start with that field. */
 static int grpc_status(struct bytes body)
 {
     if (body.len < GRPC_PREFIX + 2 || body.data[0] != 0 || body.data[GRPC_PREFIX] != 0x08)

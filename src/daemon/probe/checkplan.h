@@ -14,21 +14,23 @@
 
 #define CHECKPLAN_HOPS 10u
 
-struct checkplan { /* a check that is under way; a zeroed one is at its begin */
+/* The state of a running check. Zero it and set `effect` before checkplan_start(). */
+struct checkplan {
     const struct effect_check *what;
-    char *next;  /* where it goes on; owned */
-    long status; /* that sent it there */
+    char *next;  /* the last redirect's target; owned */
+    long status; /* the last redirect's HTTP status */
     unsigned hops;
 };
 
 void checkplan_deinit(struct checkplan *p);
 
-/* As http_get_start(). */
+/* Starts the check's next request. Returns the same as http_get_start(). */
 void *checkplan_start(struct checkplan *p, struct http_get *h, void *owner, const char **ret_why);
 
 enum checkplan_found { CHECKPLAN_GOOD, CHECKPLAN_WARNING, CHECKPLAN_BAD, CHECKPLAN_AGAIN };
 
-/* What was found, and a text for people; AGAIN: it is to be started once more. */
+/* Evaluates the response, and appends a description for users to `text`. After CHECKPLAN_REDIRECT, call
+ * checkplan_start() again. */
 enum checkplan_found checkplan_evaluate(struct checkplan *p, const struct http_response *r,
                                         struct buf *text);
 

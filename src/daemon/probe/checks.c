@@ -23,22 +23,22 @@
 
 #define TEXT_MAX    512
 #define EVENTS_MAX  32
-#define END_LOOK_MS 2 /* at the end, for programs that are being ended */
+#define END_LOOK_MS 2 /* poll interval while waiting for programs to exit at shutdown */
 
 enum tag { TAG_HTTP = 1, TAG_TCP, TAG_EXEC, TAG_PRINTED };
 
-/* One check that is running, or a killed program that has not ended yet. */
+/* A running check, or a timed-out check whose program has not been reaped yet. */
 struct check {
     struct check *next;
     struct job *job;
-    const struct effect_check *what; /* of the job */
+    const struct effect_check *what; /* points into `job` */
     kith_time started_us, until_us;
-    int fd;            /* a connection under way, or a pidfd; -1 */
-    pid_t pid;         /* exec: of kith-run, until it was waited for */
-    kith_time kill_us; /* exec: kith-run is killed then; KITH_NEVER: it was not told to end */
+    int fd;            /* a connecting socket or a pidfd; -1: none */
+    pid_t pid;         /* exec: kith-run's pid; 0 once reaped */
+    kith_time kill_us; /* exec: when to SIGKILL kith-run; KITH_NEVER: not scheduled */
     struct printed printed;
     void *request;         /* http */
-    struct checkplan plan; /* of a registration's */
+    struct checkplan plan; /* only for the check of a registration */
     bool answered, refused, warning;
 };
 
@@ -50,11 +50,11 @@ struct checks {
     struct http_get *http;
     struct check *running;
     size_t running_n;
-    struct job *waiting[CHECKS_WAITING]; /* a ring */
+    struct job *waiting[CHECKS_WAITING]; /* ring buffer */
     size_t waiting_at, waiting_n;
 };
 
-/* ---- answers ---- */
+/* ---- results ---- */
 
 static void answer(struct checks *s, const struct effect_check *what, kith_time started_us,
                    const struct event_checked *found)
@@ -72,7 +72,8 @@ static void answer(struct checks *s, const struct effect_check *what, kith_time 
     mail_send(s->pipe, r);
 }
 
-/* Once for each check; what comes after a time-out is not told any more. */
+/* Reports the check's result. Only the first call has an effect, so a result that arrives after the timeout is
+ * dropped. */
 static void finish(struct checks *s, struct check *c, bool ok, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
 static void finish(struct checks *s, struct check *c, bool ok, const char *format, ...)
@@ -93,7 +94,7 @@ static void finish(struct checks *s, struct check *c, bool ok, const char *forma
     buf_deinit(&text);
 }
 
-/* ---- the three kinds ---- */
+/* ---- HTTP, TCP and exec checks ---- */
 
 static void watch(struct checks *s, int fd, enum tag tag, uint32_t events)
 {
@@ -154,7 +155,7 @@ static void run_program(struct checks *s, struct check *c, char **argv, char **e
         watch(s, c->fd, TAG_EXEC, EPOLLIN);
 }
 
-/* A registration's: with the user of services that name none, and the daemon's own path. */
+/* Runs a registration's check script as the default user of services, with the daemon's PATH. */
 static void start_script(struct checks *s, struct check *c, struct arena *mem)
 {
     const struct check_plan *plan = c->what->plan;
@@ -266,7 +267,7 @@ static void start(struct checks *s, struct job *j)
     arena_deinit(&mem);
 }
 
-/* Whether anything of it is left outside: a program that was told to die has still to be reaped. */
+/* True if the result was reported and no process remains to be reaped. */
 static bool is_over(const struct check *c)
 {
     return c->answered && c->pid == 0;
@@ -298,7 +299,7 @@ static void remove_over(struct checks *s)
     }
 }
 
-/* Programs without a pidfd; see procfs.h. */
+/* Polls the programs that have no pidfd; see procfs.h. */
 static void look_for_ended(struct checks *s)
 {
     for (struct check *c = s->running; c != NULL; c = c->next)
@@ -306,7 +307,7 @@ static void look_for_ended(struct checks *s)
             end_exec(s, c);
 }
 
-/* kith-run ends what the program started, wherever that is. */
+/* Asks kith-run to kill the program and all its descendants. */
 static void end_program(struct check *c, kith_time now_us)
 {
     kill(c->pid, SIGRTMIN);
@@ -437,7 +438,7 @@ static void turn(struct checks *s, struct pollset *p, bool *ret_end)
     start_waiting(s);
 }
 
-/* All are told first, then waited for: together they take no longer than one. */
+/* Signals all programs before waiting for any, so that they share one grace period. */
 static void end_programs(struct checks *s)
 {
     kith_time until_us = clock_now_us() + CHECKS_END_US;

@@ -13,18 +13,21 @@
 #include "lib/base/time.h"
 #include <czmq.h>
 
-#define CHECKS_MAX     64   /* at a time; others wait their turn, and their time-out does not run */
-#define CHECKS_WAITING 1024 /* in turn; beyond that a check fails as "too many checks" */
+/* Concurrent checks. Further checks are queued, and their timeout starts only when they run. */
+#define CHECKS_MAX 64
+/* Queue length. Further checks fail with "too many concurrent checks". */
+#define CHECKS_WAITING 1024
 #define CHECKS_END_US                                                                              \
-    (2 * KITH_SEC) /* a kith-run that was told to end its program is killed then */
+    (2 * KITH_SEC) /* grace period between asking kith-run to stop its program and SIGKILL */
 
 struct checks_config {
-    const char *data;     /* DATA: the instance's user, folder and environment are in DATA/run */
+    /* The data directory. Its run/ records each instance's user, directory and environment. */
+    const char *data;
     const char *kith_run; /* path of the program */
-    uint64_t open_files;  /* limit that programs get; 0: the daemon's own */
-    const char *user;     /* of scripts of registrations; NULL: the daemon's own */
+    uint64_t open_files;  /* the programs' open-file limit; 0: the daemon's own */
+    const char *user;     /* runs the check scripts of registrations; NULL: the daemon's user */
 };
 
-zactor_t *checks_new(const struct checks_config *c); /* copies */
+zactor_t *checks_new(const struct checks_config *c); /* copies the config */
 
 #endif

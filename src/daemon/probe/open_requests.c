@@ -9,7 +9,7 @@
 #include <linux/tcp.h>
 #include <string.h>
 
-/* <netinet/tcp.h> has the names, and an older struct tcp_info. */
+/* <netinet/tcp.h> defines these states, but also an older struct tcp_info, so it is not included. */
 #define STATE_ESTABLISHED 1
 #define STATE_LISTEN      10
 
@@ -32,7 +32,7 @@ static bool is_busy(const struct inet_diag_msg *socket, struct bytes attributes,
     struct bytes given = netlink_get(attributes, INET_DIAG_INFO);
     struct tcp_info info = {0};
 
-    if (given.len > 0) /* its size depends on the kernel */
+    if (given.len > 0) /* the size of tcp_info depends on the kernel */
         memcpy(&info, given.data, given.len < sizeof(info) ? given.len : sizeof(info));
     bool unanswered =
         info.tcpi_bytes_received > 0 &&

@@ -1,19 +1,22 @@
 #ifndef KITH_DAEMON_OPEN_REQUESTS_H
 #define KITH_DAEMON_OPEN_REQUESTS_H
 /*
- * Counts the TCP connections to an instance that it still has to serve, from the kernel's socket table.
+ * Counts the TCP connections that an instance still has to serve, from the kernel's socket table.
  *
  * A proxy closes its idle connections to a server that it no longer uses, so behind the mesh every connection counts.
- * Other clients keep theirs in pools. There a connection counts if the client has sent last, or if data are moving.
- * It stops counting once both sides have sent during the wait: its request was answered, and its client will not leave.
+ * Other clients keep idle connections in pools. Such a connection counts only if the client was the last to send, or if
+ * the server is still sending. It stops counting once both sides have sent during the wait: its request was answered,
+ * and its client is not going to disconnect.
  *
- * With `listeners` it counts the listening sockets on its ports. Without ports, that is all that are not on loopback.
+ * With `listeners`, the listening sockets on the given ports are counted instead. Without ports, all listening sockets
+ * count except those on loopback.
  */
 #include "core/wire/effect.h"
 
-#define OPEN_REQUESTS_MOVING_MS 500 /* data have moved if the last were sent within this time */
+/* A server counts as still sending for this long after it last sent data. */
+#define OPEN_REQUESTS_MOVING_MS 500
 
-/* 0, also if the table cannot be read. */
+/* Returns 0 if the socket table cannot be read. */
 uint32_t open_requests_count(const struct open_requests *of);
 
 #endif

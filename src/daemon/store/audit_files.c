@@ -12,11 +12,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define DIGITS 16 /* of a file's name, so that names sort as numbers do */
+#define DIGITS 16 /* file names are zero-padded, so that they sort numerically */
 #define ENDING ".jsonl"
 
 struct part {
-    uint64_t first; /* as its name says */
+    uint64_t first; /* number of the first line, from the file name */
     uint64_t bytes;
 };
 
@@ -27,7 +27,7 @@ struct parts {
     struct buf path, text; /* scratch */
 };
 
-/* ---- which there are ---- */
+/* ---- listing and reading segments ---- */
 
 static const char *path_of(struct parts *p, const struct part *part)
 {
@@ -50,7 +50,7 @@ static int by_first(const void *a, const void *b)
     return (x->first > y->first) - (x->first < y->first);
 }
 
-/* 0 or -errno; parts_deinit() in any case. */
+/* Lists the segments in `dir`. Returns 0 or -errno. Call segments_deinit() in either case. */
 static int parts_init(struct parts *ret, const char *folder)
 {
     DIR *dir = opendir(folder);
@@ -79,7 +79,7 @@ static void parts_deinit(struct parts *p)
     buf_deinit(&p->text);
 }
 
-/* Into p->text, which has less at the end of the file. 0 or -errno. */
+/* Reads `len` bytes into p->text, or fewer at the end of the file. Returns 0 or -errno. */
 static int read_at(struct parts *p, const struct part *part, uint64_t offset, size_t len)
 {
     int fd = open(path_of(p, part), O_RDONLY | O_CLOEXEC), r = fd < 0 ? -errno : 0;
@@ -98,7 +98,7 @@ static int read_at(struct parts *p, const struct part *part, uint64_t offset, si
     return r;
 }
 
-/* The bytes up to `end`, `most` at most. */
+/* Reads up to `max_len` bytes that precede the offset `end`. */
 static int read_before(struct parts *p, const struct part *part, uint64_t end, size_t most)
 {
     size_t len = end < most ? (size_t)end : most;
@@ -106,7 +106,7 @@ static int read_before(struct parts *p, const struct part *part, uint64_t end, s
     return read_at(p, part, end - len, len);
 }
 
-/* How many bytes the lines take that are whole. */
+/* Returns the length of `text` up to and including its last newline. */
 static size_t whole(struct bytes text)
 {
     while (text.len && text.data[text.len - 1] != '\n')
@@ -114,7 +114,7 @@ static size_t whole(struct bytes text)
     return text.len;
 }
 
-/* Takes the last line off *rest. */
+/* Moves the last line of *rest into *ret. Returns false if *rest is empty. */
 static bool take_last(struct bytes *rest, struct bytes *ret)
 {
     if (!rest->len)
@@ -126,7 +126,8 @@ static bool take_last(struct bytes *rest, struct bytes *ret)
     return true;
 }
 
-/* The last whole line of a file, in p->text. 0; -errno; 1: it has none, or that is none of the log. */
+/* Parses a segment's last complete line; *ret points into p->text. Returns 0, -errno, or 1 if there is no such line
+ * or it is not an audit line. */
 static int last_of(struct parts *p, const struct part *part, struct audit_line *ret)
 {
     int r = read_before(p, part, part->bytes, 2 * (size_t)AUDIT_LINE_MAX);
@@ -163,7 +164,7 @@ int audit_files_last(struct buf *ret, const char *folder)
 
 /* ---- adding ---- */
 
-/* What a crash has left of a line. It is among those that come again. */
+/* Truncates a partial line left by a crash. That line is delivered again. */
 static int cut_torn_line(struct parts *p, struct part *part)
 {
     for (uint64_t end = part->bytes;; end -= p->text.len) {
@@ -182,7 +183,8 @@ static int cut_torn_line(struct parts *p, struct part *part)
     }
 }
 
-/* Leaves those that are not there yet. */
+/* Advances *lines past the lines that are already stored. Sets *ret_out_of_sequence if the next line's number does
+ * not continue the log. */
 static int skip_known(struct parts *p, struct bytes *lines, uint64_t *ret_astray)
 {
     struct bytes rest = *lines, line;
@@ -216,7 +218,7 @@ static bool is_complete(struct parts *p, const struct part *part, const struct e
            is_before(&first, wall_ms - (int64_t)(e->age_ms / AUDIT_FILES_PARTS));
 }
 
-/* Adds as many of the lines as one file takes. */
+/* Appends as many lines as fit into one segment, and advances *lines. */
 static int add_some(struct parts *p, struct bytes *lines, const struct effect_audit *e,
                     int64_t wall_ms)
 {
@@ -310,7 +312,7 @@ struct reader {
     struct parts parts;
     const struct get_audit *question;
     struct audit_filter filter;
-    size_t at; /* among the parts; their count: all is read */
+    size_t at; /* index of the current segment; segments.count when done */
     uint64_t offset;
     struct buf *lines;
     uint32_t taken;
@@ -340,7 +342,8 @@ static int read_on(struct reader *r)
     struct bytes rest = bytes_of(r->parts.text.data, skips ? 0 : r->parts.text.len), line;
     bool ends = rest.len < AUDIT_FILES_PAGE;
 
-    /* The last line of all may be on its way, or torn by a crash: it comes again. */
+    /* The log's last line may be incomplete, because of a write in progress or a crash. Skip it until it is
+     * complete. */
     if (ends ? r->at + 1 == r->parts.count : whole(rest) > 0)
         rest.len = whole(rest);
     r->offset = ends ? 0 : r->offset + rest.len;
@@ -356,7 +359,7 @@ static int read_back(struct reader *r)
     struct bytes rest = buf_bytes(&r->parts.text), line;
 
     if (r->offset > rest.len && rest.len && whole(bytes_of(rest.data, rest.len - 1)))
-        (void)audit_line_next(&rest, &line); /* it begins further back */
+        (void)audit_line_next(&rest, &line); /* this line starts before the chunk */
     if (!rest.len)
         r->offset = 0;
     while (r->taken < r->question->newest && take_last(&rest, &line)) {
@@ -372,7 +375,8 @@ static int read_back(struct reader *r)
     return problem;
 }
 
-/* False: the file is gone. */
+/* Positions the reader where the query starts or resumes. Returns false if a forward query's segment has been
+ * removed. */
 static bool find_place(struct reader *r)
 {
     const struct get_audit *q = r->question;
@@ -386,7 +390,7 @@ static bool find_place(struct reader *r)
     while (r->at < r->parts.count && r->parts.items[r->at].first != q->file)
         r->at++;
     if (r->at == r->parts.count)
-        return q->newest > 0; /* what is older is gone too */
+        return q->newest > 0; /* all older segments are gone too */
     r->offset = q->offset < r->parts.items[r->at].bytes ? q->offset : r->parts.items[r->at].bytes;
     return true;
 }

@@ -16,7 +16,7 @@ void identity_random(void *out, size_t len)
     while (len) {
         ssize_t n = getrandom(at, len, 0);
 
-        assert(n > 0 || errno == EINTR); /* the kernel has no other way to fail */
+        assert(n > 0 || errno == EINTR); /* getrandom() has no other way to fail here */
         if (n > 0) {
             at += n;
             len -= (size_t)n;
@@ -92,7 +92,7 @@ int identity_open(struct identity *ret, const char *dir, int64_t wall_ms, struct
     } else {
         struct bytes found = buf_bytes(&text);
         if (r != 0)
-            found.len = 0; /* too large to be one */
+            found.len = 0; /* too large to be an identity file */
         problem = parse(ret, found, buf_cstr(&path), why);
     }
     buf_deinit(&path);

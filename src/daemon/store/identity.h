@@ -11,19 +11,19 @@
 #define IDENTITY_FILE "identity"
 
 enum identity_problem {
-    IDENTITY_FOREIGN = 1, /* the file is there, but not an identity: damaged, or somebody else's */
+    IDENTITY_FOREIGN = 1, /* the file is damaged, or belongs to another program */
     IDENTITY_UNREADABLE,  /* the file cannot be read */
-    IDENTITY_UNWRITABLE,  /* the folder or file cannot be made */
+    IDENTITY_UNWRITABLE,  /* the directory or the file cannot be created */
 };
 
-/* Reads DIR/identity, or makes folder and file when there is none. 0, or an enum identity_problem with
- * the reason and what to do appended to *why. `*ret` holds no pointers (the node's name is configuration). */
+/* Reads DIR/identity, creating the directory and the file if needed. Returns 0, or an enum identity_problem with the
+ * reason and advice appended to *why. `*ret` holds no pointers: the node's name comes from the configuration. */
 int identity_open(struct identity *ret, const char *dir, int64_t wall_ms, struct buf *why);
 
-/* Random bytes of the kernel, for keys and ids. */
+/* Fills `out` with random bytes from the kernel, for keys and ids. */
 void identity_random(void *out, size_t len);
 
-/* A fresh id of that millisecond. */
+/* Returns a random ULID with the timestamp `wall_ms`. */
 struct ulid identity_fresh_id(int64_t wall_ms);
 
 #endif

@@ -20,7 +20,7 @@ static long read_pid(int fd)
     return pread(fd, text, sizeof(text) - 1, 0) > 0 ? strtol(text, NULL, 10) : 0;
 }
 
-/* Best effort: only the lock excludes others. */
+/* Best effort: mutual exclusion depends on the lock, not on the pid. */
 static void write_pid(int fd)
 {
     char text[PID_CHARS];

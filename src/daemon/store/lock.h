@@ -11,8 +11,8 @@
 
 enum { LOCK_HELD = 1 };
 
-/* 0: locked, *ret_fd holds it until it is closed. LOCK_HELD: *ret_pid is the holder's (0: not known).
- * -errno: the file cannot be opened. */
+/* Returns 0 on success; the lock is held until *ret_fd is closed. Returns LOCK_HELD with the holder in *ret_pid (0
+ * if unknown), or -errno if the file cannot be opened or locked. */
 int lock_take(int *ret_fd, const char *path, long *ret_pid);
 
 #endif

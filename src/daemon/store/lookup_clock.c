@@ -11,7 +11,7 @@
 #define US_PER_S  INT64_C(1000000)
 #define NS_PER_US INT64_C(1000)
 
-/* Reads up to size - 1 bytes of a small file of the kernel's; "" when there is none. */
+/* Reads up to size - 1 bytes of a small /proc file. The result is "" if the file cannot be read. */
 static void read_text(const char *path, char *ret, size_t size)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC);

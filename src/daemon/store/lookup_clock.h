@@ -8,14 +8,14 @@
 #include <stdint.h>
 
 struct lookup_boot {
-    uint64_t id[2]; /* zero: this system does not tell */
+    uint64_t id[2]; /* the kernel's boot id; zero if unavailable */
 };
 
 struct lookup_boot lookup_boot_now(void);
 int64_t lookup_boot_us(void); /* no system call on the usual clock sources */
 int64_t lookup_wall_us(void);
-int64_t lookup_mono_us(void);     /* since boot, but for the time that the host slept */
-int64_t lookup_coarse_us(void);   /* the same, some milliseconds late, in a fraction of the time */
-bool lookup_boot_is_offset(void); /* this process's time since boot is not the host's */
+int64_t lookup_mono_us(void);     /* since boot, excluding suspension */
+int64_t lookup_coarse_us(void);   /* like lookup_mono_us(), but cheaper and a few ms behind */
+bool lookup_boot_is_offset(void); /* true if a time namespace shifts this process's boot clock */
 
 #endif

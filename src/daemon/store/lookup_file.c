@@ -16,10 +16,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define GROW_TRIES 8 /* a table of twice the size takes any row but the largest at once */
+#define GROW_TRIES 8 /* an upper bound; growing once normally makes a row fit */
 
 struct lookup_file {
-    char *path;       /* what readers open */
+    char *path;       /* the published file, which readers open */
     char *next_path;  /* the first table of this run, until it is published */
     char *grown_path; /* a larger table while it is filled */
     int lock_fd;
@@ -27,10 +27,10 @@ struct lookup_file {
     gid_t group;
     struct lookup_table table;
     bool published;
-    bool clock_is_own; /* time since boot in this process is no other's */
+    bool clock_is_own; /* this process's boot clock differs from the host's */
     uint64_t index, generation;
-    struct lookup_map former; /* of the last run, until ours is published; not always there */
-    int former_problem;       /* enum lookup_problem: why not */
+    struct lookup_map former; /* the previous file, if readable; mapped until publishing */
+    int former_problem;       /* enum lookup_problem from opening `previous` */
     struct lookup_pack pack;
 };
 
@@ -45,7 +45,7 @@ static int complain(struct buf *why, const char *what, const char *path, int err
 static int make_folder(const struct lookup_file_config *config, struct buf *why)
 {
     if (mkdir(config->folder, LOOKUP_DIRECTORY_MODE) == 0)
-        return chmod(config->folder, LOOKUP_DIRECTORY_MODE) /* whatever the umask */
+        return chmod(config->folder, LOOKUP_DIRECTORY_MODE) /* regardless of the umask */
                    ? complain(why, "cannot set the permissions of the lookup directory",
                               config->folder, errno)
                    : 0;
@@ -99,11 +99,11 @@ static char *file_path(const char *folder, const char *end)
     return text;
 }
 
-/* A file that cannot be read is of no use to anybody, and is replaced. */
+/* Maps the previous file, to continue its index and generation. An unreadable file is simply replaced. */
 static void open_former(struct lookup_file *f)
 {
-    uint64_t now_us =
-        (uint64_t)lookup_wall_us(); /* larger than any index, also if that file is lost */
+    /* The wall clock exceeds every earlier index, even if the previous file is lost. */
+    uint64_t now_us = (uint64_t)lookup_wall_us();
 
     f->index = f->index > now_us ? f->index : now_us;
     f->former_problem = lookup_map_open(&f->former, f->path);
@@ -166,9 +166,9 @@ void lookup_file_close(struct lookup_file *f)
     mem_free(f);
 }
 
-/* ---- showing it ---- */
+/* ---- publishing ---- */
 
-/* Gives a complete file its permissions and its name. */
+/* Sets a complete file's permissions, and renames it to the published path. */
 static int give_name(const struct lookup_file *f, const char *from)
 {
     mode_t mode = f->grouped ? LOOKUP_GROUP_MODE : LOOKUP_FILE_MODE;
@@ -179,7 +179,8 @@ static int give_name(const struct lookup_file *f, const char *from)
     return 0;
 }
 
-/* The last run's file is mapped read-only here; its readers are told by a mapping of its own. NULL: there is none. */
+/* `f->previous` is read-only, so notifying the previous file's readers needs a second, writable mapping. Returns
+ * NULL if there is no previous file or it cannot be mapped. */
 static uint64_t *map_former(const struct lookup_file *f)
 {
     int fd = f->former.words ? open(f->path, O_RDWR | O_CLOEXEC) : -1;
@@ -192,7 +193,8 @@ static uint64_t *map_former(const struct lookup_file *f)
     return words != MAP_FAILED ? words : NULL;
 }
 
-/* Gives the name to another file than that of `words`, which has it; words NULL: none has. */
+/* Replaces the published file with `from`, retires the old file and wakes its watchers. `words` is the old file's
+ * writable mapping, or NULL. */
 static int take_name(const struct lookup_file *f, const char *from, uint64_t *words,
                      const struct lookup_map *map)
 {
@@ -232,7 +234,8 @@ int lookup_file_publish(struct lookup_file *f)
     if (r == 0) {
         f->published = true;
         lookup_map_close(&f->former);
-        malloc_trim(/* pad= */ 0); /* of what telling of everything took, a third of the heap */
+        /* Returns the memory that the full rebuild used, about a third of the heap. */
+        malloc_trim(/* pad= */ 0);
     }
     return r;
 }
@@ -245,7 +248,7 @@ void lookup_file_beat(struct lookup_file *f)
 
 /* ---- rows ---- */
 
-/* Fills the larger table and lets it take over the name. 0 or -errno. */
+/* Copies the rows into the larger table, whose file then replaces the current one. Returns 0 or -errno. */
 static int take_over(struct lookup_file *f, struct lookup_table *next)
 {
     int r = lookup_table_copy(next, &f->table) ? -EFBIG : 0;
@@ -259,7 +262,7 @@ static int take_over(struct lookup_file *f, struct lookup_table *next)
     return r;
 }
 
-/* A larger table in place of this one, with room for a row of so many words. */
+/* Replaces the table with a larger one that has space for a row of `row_words` words. */
 static int grow(struct lookup_file *f, uint64_t row_words)
 {
     struct lookup_table next, *now = &f->table;
@@ -282,7 +285,7 @@ static int grow(struct lookup_file *f, uint64_t row_words)
     return 0;
 }
 
-/* The index of the last run, if the row says the same as then. */
+/* Returns the stamp that the packed row has in the previous file, or 0 if the row is new or has changed. */
 static uint64_t former_stamp(const struct lookup_file *f, const struct lookup_name *name)
 {
     struct lookup_row_ref row;
@@ -293,7 +296,7 @@ static uint64_t former_stamp(const struct lookup_file *f, const struct lookup_na
     return 0;
 }
 
-/* The pack's row, in place of what the table has of its name. 0 or -errno. */
+/* Writes the row in f->pack, replacing any row of the same name. Returns 0 or -errno. */
 static int put_row(struct lookup_file *f)
 {
     struct lookup_name name = lookup_pack_name(&f->pack);
@@ -331,8 +334,8 @@ static int put_whole(struct lookup_file *f, const struct lookup_service *service
     return put_row(f);
 }
 
-/* Readers of all look for the row WHOLE first, and then at the service's own: each moment one of the two is what the
- * service was, or is. */
+/* lookup_read_service() prefers the DETAIL row and falls back to the basic row. With this order of writes, it always
+ * gets either the old or the new state of the service. */
 static int put_service(struct lookup_file *f, const struct lookup_service *service)
 {
     struct lookup_service none = {.space = service->space, .name = service->name, .gone = true};
@@ -362,14 +365,15 @@ static struct bytes former_name(const struct lookup_file *f, const struct ulid *
     return lookup_read_member(&f->table.map, id, mem, &was) == 0 ? was.name : (struct bytes){0};
 }
 
-/* Adds the member to those of the name, or removes it. */
+/* Adds the member to the NAMED row for `name`, or removes it. */
 static int put_named(struct lookup_file *f, struct bytes name, const struct ulid *id, bool add,
                      struct arena *mem)
 {
     const struct ulid *are = NULL;
     uint32_t are_n = 0, count = 0;
 
-    (void)lookup_read_named(&f->table.map, name, mem, &are, &are_n); /* none: 0 */
+    /* Count 0 if there is no row. */
+    (void)lookup_read_named(&f->table.map, name, mem, &are, &are_n);
     struct ulid *ids = arena_array(mem, (size_t)are_n + 1, sizeof(*ids));
 
     for (uint32_t i = 0; i < are_n; i++) {

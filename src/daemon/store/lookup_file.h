@@ -14,40 +14,41 @@
 #include "lib/base/buf.h"
 
 #define LOOKUP_DIRECTORY_MODE 0755
-#define LOOKUP_FILE_MODE      0644 /* without a group: everybody on the host may look up */
+#define LOOKUP_FILE_MODE      0644 /* without a group: readable by every user */
 #define LOOKUP_GROUP_MODE     0640
 
 struct lookup_file;
 
 struct lookup_file_config {
-    const char *folder; /* made when absent; the folders above it must be there */
-    const char *group;  /* NULL: everybody may read; else only this group */
+    const char *folder; /* created if absent; its parent must exist */
+    const char *group;  /* the group that may read the file; NULL: every user */
 };
 
-/* 0, or 1 with the reason and what to do appended to *why; then *ret is NULL. */
+/* Returns 0, or 1 with the reason and advice appended to *why and *ret set to NULL. */
 int lookup_file_open(struct lookup_file **ret, const struct lookup_file_config *config,
                      struct buf *why);
-/* Leaves the file to the readers. May be given NULL. */
+/* Frees `f`, which may be NULL. The published file stays in place for readers. */
 void lookup_file_close(struct lookup_file *f);
 
-/* All services and members are going to be reported, from here on. The file that has the name stays as it is, and
- * readable, until lookup_file_publish(). Has to come first. 0 or -errno: there is no room for the new one. */
+/* Starts a new file, into which the caller then puts all services and members. Must precede the first put. The
+ * existing file stays unchanged and readable until lookup_file_publish(). Returns 0, or -errno if the new file
+ * cannot be created, for example on a full disk. */
 int lookup_file_begin(struct lookup_file *f);
 
-/* After lookup_file_begin(): why the file of an earlier kithd could not be read, an enum lookup_problem; 0: it could.
- * It is replaced all the same. */
+/* After lookup_file_begin(): returns the enum lookup_problem from opening the previous file, or 0 if it was
+ * readable. The file is replaced in either case. */
 int lookup_file_former_problem(const struct lookup_file *f);
 
-/* Takes in all there is of a service. 0, also when nothing changed; or -errno: there is no room for a larger
- * file. Then what readers see is behind, and the caller says everything again later. */
+/* Stores the complete state of a service. Returns 0, also if nothing changed, or -errno if the file cannot grow.
+ * Readers then see stale data, and the caller must put everything again later. */
 int lookup_file_put(struct lookup_file *f, const struct lookup_service *service);
-/* The same of a member. */
+/* Like lookup_file_put(), for a member. */
 int lookup_file_put_member(struct lookup_file *f, const struct lookup_member *member);
 
-/* All have been reported: from now on readers see what was put. 0 or -errno. */
+/* Makes the new file visible to readers. Call it once all services and members have been put. Returns 0 or -errno. */
 int lookup_file_publish(struct lookup_file *f);
 
-/* All that was put until now is so: readers' age begins at this moment. Before publishing: nothing. */
+/* Confirms that the contents are current, which resets the age that readers see. Does nothing before publishing. */
 void lookup_file_beat(struct lookup_file *f);
 
 const struct lookup_table *lookup_file_table(const struct lookup_file *f); /* for tests */

@@ -9,10 +9,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* A row that changed under the reader's eyes is read again. Each time the writer got somewhere, so this is
- * reached only by a file that is no lookup file any more. */
+/* A row that changes during a read is read again. Each retry means that the writer made progress, so only a corrupt
+ * file reaches this limit. */
 #define TRIES_MAX 100000
-/* Units of a row, each a cache line on most processors, that are fetched at once. */
+/* The most units of a row to prefetch. A unit is one cache line on most CPUs. */
 #define FETCH_UNITS 32
 
 /* ---- opening ---- */
@@ -36,7 +36,7 @@ static uint64_t swapped(uint64_t word)
     return __builtin_bswap64(word);
 }
 
-/* The parts lie where they can, in this order. */
+/* True if the header, the index and the heap are within the file, in that order. */
 static bool parts_fit(const struct lookup_map *m)
 {
     return m->slots != 0 && m->slots <= LOOKUP_SLOTS_MAX && (m->slots & (m->slots - 1)) == 0 &&
@@ -45,7 +45,7 @@ static bool parts_fit(const struct lookup_map *m)
            m->heap_at >= m->slots_at + m->slots * 2 && m->heap_at <= m->file_words;
 }
 
-/* Fills *m from the header. 0, LOOKUP_FOREIGN, LOOKUP_VERSION_ or LOOKUP_TORN. */
+/* Fills *m from the header. Returns 0, LOOKUP_FOREIGN, LOOKUP_WRONG_VERSION or LOOKUP_TORN. */
 static int read_header(struct lookup_map *m)
 {
     uint64_t w[LOOKUP_FIXED_WORDS], check = 0;
@@ -68,7 +68,8 @@ static int read_header(struct lookup_map *m)
                : LOOKUP_TORN;
 }
 
-/* What was written before this boot is only whole if the host went down in peace. */
+/* Chooses the clock for the file's age, and verifies a file from an earlier boot, which is intact only after a clean
+ * shutdown. */
 static int check_age(struct lookup_map *m)
 {
     struct lookup_boot boot = lookup_boot_now();
@@ -146,17 +147,17 @@ int64_t lookup_map_age_us(const struct lookup_map *m)
     int64_t mono_us = (int64_t)lookup_get(&m->words[LOOKUP_AT_BEAT_MONO_US]);
     int64_t now_us = lookup_coarse_us();
 
-    if (m->by_wall || mono_us == 0) /* 0: the daemon's clocks are no use to others */
+    if (m->by_wall || mono_us == 0) /* 0: the daemon's boot clock is offset */
         return since(m, LOOKUP_AT_BEAT_WALL_US, lookup_wall_us());
     if (now_us - mono_us < LOOKUP_FRESH_US)
         return now_us > mono_us ? now_us - mono_us : 0;
-    return since(m, LOOKUP_AT_BEAT_BOOT_US,
-                 lookup_boot_us()); /* the host may have slept meanwhile */
+    /* The host may have been suspended meanwhile. */
+    return since(m, LOOKUP_AT_BEAT_BOOT_US, lookup_boot_us());
 }
 
 /* ---- rows ---- */
 
-/* Where the row's parts are. False: it cannot be a row. */
+/* Parses the row's header. Returns false if the header is invalid. */
 static bool read_head(struct lookup_row_ref *row)
 {
     uint64_t size = lookup_get(&row->at[LOOKUP_ROW_SIZE]);
@@ -174,7 +175,7 @@ static bool read_head(struct lookup_row_ref *row)
            row->endpoints <= (row->words - row->endpoints_at) / LOOKUP_ENDPOINT_WORDS;
 }
 
-/* The lines of the row begin to come while its first one is awaited. */
+/* Prefetches the row's cache lines, so that they load in parallel with the first. */
 static inline void fetch_early(const uint64_t *at, uint64_t units)
 {
     const uint64_t *end = at + (units < FETCH_UNITS ? units : FETCH_UNITS) * LOOKUP_ROW_ALIGN;
@@ -183,7 +184,7 @@ static inline void fetch_early(const uint64_t *at, uint64_t units)
         __builtin_prefetch(at);
 }
 
-/* The row that the slot points to; checked only as far as not to read outside of the file. */
+/* Loads the row that the slot points to. Validates only enough to keep reads within the file. */
 static int load_row(const struct lookup_map *m, const uint64_t *slot, struct lookup_row_ref *ret)
 {
     for (int tries = 0; tries < TRIES_MAX; tries++) {

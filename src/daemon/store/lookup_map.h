@@ -19,45 +19,45 @@
 #include <sys/types.h>
 
 enum lookup_problem {
-    LOOKUP_ABSENT = 1, /* there is no such file: the daemon has not run here, or has it elsewhere */
-    LOOKUP_DENIED,     /* this user may not read it */
-    LOOKUP_FOREIGN,    /* no lookup file */
-    LOOKUP_VERSION_,   /* of another version, or a host of another byte order */
-    LOOKUP_TORN,       /* cut off or damaged */
-    LOOKUP_SYSTEM,     /* the system refused: errno */
+    LOOKUP_ABSENT = 1, /* no such file: the daemon has not run here, or uses another path */
+    LOOKUP_DENIED,     /* permission denied */
+    LOOKUP_FOREIGN,    /* not a lookup file */
+    LOOKUP_VERSION_,   /* another format version or byte order */
+    LOOKUP_TORN,       /* truncated or damaged */
+    LOOKUP_SYSTEM,     /* a system call failed; see errno */
     LOOKUP_NONE,       /* there is no such service */
 };
 
 struct lookup_map {
     const uint64_t *words; /* NULL: not open */
     uint64_t file_words, slots_at, slots, heap_at, generation;
-    bool by_wall; /* its age is told by the wall clock */
+    bool by_wall; /* measure the file's age with the wall clock */
     dev_t dev;
     ino_t ino;
 };
 
-/* Maps PATH. What is there from before the last boot of the host is read as a whole, because a power cut may
- * have left any part of it; otherwise only the header is. 0, or LOOKUP_ABSENT to LOOKUP_SYSTEM; then
- * *ret is not open. */
+/* Maps `path`. A file from before the last boot is verified in full, because a power failure may have damaged any
+ * part of it. Otherwise only the header is checked. Returns 0, or one of LOOKUP_ABSENT to LOOKUP_SYSTEM with *ret
+ * left closed. */
 int lookup_map_open(struct lookup_map *ret, const char *path);
 void lookup_map_close(struct lookup_map *m);
 
-/* PATH is another file by now (or none: false). */
+/* True if `path` now names a different file. False if it does not exist. */
 bool lookup_map_replaced(const struct lookup_map *m, const char *path);
-/* The daemon has said that there is a newer file. */
+/* True if the daemon has marked the file as superseded. */
 bool lookup_map_retired(const struct lookup_map *m);
 
-/* Time since the daemon last said that the file is as it should be, never negative. Under LOOKUP_FRESH_US by a
- * clock that is some milliseconds late. */
+/* lookup_map_age_us() returns the time since the daemon's last heartbeat, never negative. Ages below LOOKUP_FRESH_US
+ * use a coarse clock that lags by a few milliseconds. */
 #define LOOKUP_FRESH_US 2000000
 int64_t lookup_map_age_us(const struct lookup_map *m);
 
-/* 0, or LOOKUP_TORN: some row is not what its check says. Only for files that nobody writes to. */
+/* Checks every row's structure and checksum. Returns 0 or LOOKUP_TORN. Only for a file without a concurrent writer. */
 int lookup_map_verify(const struct lookup_map *m);
 
-struct lookup_name { /* of lookup_name() */
+struct lookup_name { /* a row's key; built by lookup_name() */
     const char *space, *name;
-    size_t space_len, name_len; /* longer than LOOKUP_NAME_MAX: LOOKUP_NONE */
+    size_t space_len, name_len; /* above LOOKUP_NAME_MAX, lookups return LOOKUP_NONE */
     uint64_t hash;
 };
 
@@ -71,20 +71,19 @@ static inline struct lookup_name lookup_name(const char *space, size_t space_len
                                 .hash = lookup_hash(space, space_len, name, name_len)};
 }
 
-/* The slot where the search for a name of this hash begins starts to come into the cache, for whoever has something
- * else to do before lookup_find(). */
+/* Prefetches the first slot for `hash`. Useful if the caller has other work to do before lookup_find(). */
 static inline void lookup_fetch(const struct lookup_map *m, uint64_t hash)
 {
     __builtin_prefetch(m->words + m->slots_at + (hash & (m->slots - 1)));
 }
 
-/* 0: there is a row, perhaps one that says gone. LOOKUP_NONE; LOOKUP_TORN. */
+/* Returns 0 if the row exists, even as a tombstone (see ret->gone). Otherwise LOOKUP_NONE or LOOKUP_TORN. */
 int lookup_find(const struct lookup_map *m, const struct lookup_name *name,
                 struct lookup_row_ref *ret);
-/* The row of slot number i < m->slots: 0, LOOKUP_NONE (empty), LOOKUP_TORN. */
+/* Gets the row in slot i < m->slots. Returns 0, LOOKUP_NONE for an empty slot, or LOOKUP_TORN. */
 int lookup_at(const struct lookup_map *m, uint64_t i, struct lookup_row_ref *ret);
-/* The word that changes when this service does, for watchers; when it is not there, the one that changes when
- * some names appear, of which it is one. */
+/* Returns the word that a watcher waits on, which changes with the service. If the service has no row, the word is a
+ * counter that changes when this name, or another in the same hash bucket, is added. */
 const uint64_t *lookup_watch_word(const struct lookup_map *m, const struct lookup_name *name);
 
 #endif

@@ -6,19 +6,20 @@
 #include <assert.h>
 #include <string.h>
 
-/* Words of a row: LOOKUP_ENDPOINTS_MAX endpoints without tags take less than three quarters of the longest. */
+/* The row length, in words, from which endpoints' own tags are omitted. LOOKUP_ENDPOINTS_MAX endpoints without tags
+ * need less than three quarters of LOOKUP_ROW_MAX. */
 #define OWN_TAGS_UNTIL (LOOKUP_ROW_MAX / 4)
-/* A row of kind WHOLE has four words more for each, so less is left for texts of any length. */
+/* A DETAIL row has four more words per endpoint, which leaves less space for strings of unbounded length. */
 #define WHOLE_TEXTS_UNTIL (LOOKUP_ROW_MAX / 8)
-#define PORT_NAMES_MAX    32 /* different ones that are written once; any more are repeated */
+#define PORT_NAMES_MAX    32 /* distinct port names that are deduplicated; others are repeated */
 
-struct texts { /* of one row */
+struct texts { /* strings that the endpoints of one row share */
     struct bytes port_name[PORT_NAMES_MAX];
     uint32_t at[PORT_NAMES_MAX];
     unsigned count;
     struct tags {
         uint32_t at, count;
-    } tags; /* of the service */
+    } tags; /* the service's tags */
 };
 
 void lookup_pack_deinit(struct lookup_pack *p)
@@ -27,7 +28,7 @@ void lookup_pack_deinit(struct lookup_pack *p)
     *p = (struct lookup_pack){0};
 }
 
-/* Zeroed words at the end; returns where. */
+/* Appends `count` zeroed words, and returns their offset. */
 static uint32_t add_words(struct lookup_pack *p, size_t count)
 {
     size_t at = p->count;
@@ -78,7 +79,7 @@ static struct tags add_tags(struct lookup_pack *p, const struct bytes *tags, uin
     for (uint32_t i = 0; i < ret.count; i++) {
         struct bytes tag = cut(tags[i], LOOKUP_ADDR_MAX);
 
-        uint32_t at = add_words(p, 1); /* the words may move: not in one expression with them */
+        uint32_t at = add_words(p, 1); /* may reallocate p->words, so a separate statement */
 
         p->words[at] = tag.len;
         add_text(p, tag);
@@ -86,7 +87,7 @@ static struct tags add_tags(struct lookup_pack *p, const struct bytes *tags, uin
     return ret;
 }
 
-/* The service's, which are written once, or its own; in a row that grows beyond reason it has none. */
+/* Returns the service's shared tags, or appends the endpoint's own. Own tags are omitted from an oversized row. */
 static struct tags tags_of(struct lookup_pack *p, const struct texts *texts,
                            const struct lookup_endpoint *e)
 {
@@ -116,7 +117,7 @@ static void fill_endpoint(struct lookup_pack *p, struct texts *texts, uint32_t a
     w[LOOKUP_ENDPOINT_MORE] = node_name_at | (uint64_t)tags.at << 32;
 }
 
-/* Head and names; the size comes at the end. */
+/* Starts a row with its header and key. finish_row() fills in the size. */
 static void begin(struct lookup_pack *p, struct bytes space, struct bytes name, uint64_t flags)
 {
     p->count = 0;
@@ -148,7 +149,7 @@ void lookup_pack_service(struct lookup_pack *p, const struct lookup_service *s)
     end(p, count);
 }
 
-/* ---- all of a service ---- */
+/* ---- DETAIL rows ---- */
 
 static bool is_plain(const struct lookup_endpoint *e)
 {
@@ -165,7 +166,7 @@ bool lookup_pack_is_all(const struct lookup_service *s)
     return plain || s->gone;
 }
 
-/* In a row that grows beyond reason texts and pairs are left out. */
+/* Strings, pairs and checks are omitted from an oversized row. */
 static bool has_room(const struct lookup_pack *p)
 {
     return p->count < WHOLE_TEXTS_UNTIL;
@@ -210,7 +211,7 @@ static void add_check(struct lookup_pack *p, const struct endpoint_check *check)
     }
 }
 
-/* Behind the text that was added last: where they are, and then they themselves. */
+/* Appends the span of the checks, then the checks. Readers expect the span directly after the registration's name. */
 static void add_checks(struct lookup_pack *p, const struct endpoint_check *checks, uint32_t n)
 {
     uint32_t count = has_room(p) ? n : 0, span = add_words(p, 1);

@@ -1,16 +1,16 @@
 #include "daemon/store/lookup_read.h"
 
-/* Each failed try was one of the writer's rows. */
+/* Each failed attempt means that the writer has replaced the row. */
 #define TRIES_MAX 1000
 
-/* ---- rows as they are at one moment ---- */
+/* ---- consistent copies of rows ---- */
 
 struct copy {
     struct lookup_row_ref row; /* its words are in the arena */
     uint64_t flags;
 };
 
-/* 0 or LOOKUP_TORN; *changed: it was a mixture. */
+/* Returns 0 or LOOKUP_TORN. Sets *changed if a concurrent write made the copy inconsistent. */
 static int copy_row(const struct lookup_row_ref *row, struct arena *mem, struct copy *ret,
                     bool *changed)
 {
@@ -27,7 +27,7 @@ static int copy_row(const struct lookup_row_ref *row, struct arena *mem, struct 
                : 0;
 }
 
-/* A row that is gone counts as none. */
+/* Finds and copies a row. Returns LOOKUP_NONE for a tombstone too. */
 static int find(const struct lookup_map *m, struct bytes space, struct bytes name,
                 struct arena *mem, struct copy *ret)
 {
@@ -49,7 +49,7 @@ static int find(const struct lookup_map *m, struct bytes space, struct bytes nam
     return ret->flags & LOOKUP_ROW_GONE ? LOOKUP_NONE : 0;
 }
 
-/* ---- what a row holds; false: it leads out of the row ---- */
+/* ---- fields of a row; each function returns false if the field is out of bounds ---- */
 
 static bool read_text(const struct copy *c, uint64_t at, uint64_t len, struct bytes *ret)
 {
@@ -133,7 +133,7 @@ static bool read_endpoint(const struct copy *c, uint32_t i, struct lookup_endpoi
     return true;
 }
 
-/* The check at *at, which is behind it then. */
+/* Reads the check at *at, and advances *at past it. */
 static bool read_check(const struct copy *c, uint64_t *at, struct arena *mem,
                        struct endpoint_check *ret)
 {
@@ -160,7 +160,7 @@ static bool read_check(const struct copy *c, uint64_t *at, struct arena *mem,
     return true;
 }
 
-/* `at` has the span of them. */
+/* `at` is the offset of the checks' span. */
 static bool read_checks(const struct copy *c, uint64_t at, struct arena *mem,
                         const struct endpoint_check **ret, uint32_t *ret_n)
 {
@@ -237,7 +237,7 @@ static bool read_whole(const struct copy *c, struct arena *mem, struct lookup_se
     return true;
 }
 
-/* A row that says all: every endpoint passes, and has the service's tags. */
+/* Reads a service that has no DETAIL row: every endpoint is passing and has the service's tags. */
 static bool read_own(const struct copy *c, struct arena *mem, struct lookup_service *ret)
 {
     uint32_t count = c->row.endpoints;
@@ -282,7 +282,7 @@ int lookup_read_service(const struct lookup_map *m, struct bytes space, struct b
         problem = find(m, space, name, mem, &own);
         if (problem)
             return problem;
-        /* What was written between the two looks, was the other one first. */
+        /* The writer adds a DETAIL row before it updates the basic row, so check whether one has appeared meanwhile. */
         problem = find_whole(m, space, name, mem, &whole);
         if (problem == LOOKUP_NONE)
             return read_own(&own, mem, ret) ? 0 : LOOKUP_TORN;
@@ -358,7 +358,7 @@ int lookup_read_named(const struct lookup_map *m, struct bytes name, struct aren
     return 0;
 }
 
-/* ---- all ---- */
+/* ---- iteration ---- */
 
 static bool is_member(const struct lookup_row_ref *row)
 {
@@ -370,7 +370,7 @@ static bool is_service(const struct lookup_row_ref *row)
     return !row->gone;
 }
 
-/* The next slot whose row may be wanted, copied. */
+/* Copies the next row that satisfies `wanted` and is not a tombstone. */
 static int next(const struct lookup_map *m, uint64_t *at, struct arena *mem, struct copy *ret,
                 bool (*wanted)(const struct lookup_row_ref *row))
 {
@@ -408,7 +408,8 @@ int lookup_read_next_service(const struct lookup_map *m, uint64_t *at, struct ar
         if (!read_ref(&c, lookup_row_space(&c.row), &space) ||
             !read_ref(&c, lookup_row_name(&c.row), &name))
             return LOOKUP_TORN;
-        problem = lookup_read_service(m, space, name, mem, ret); /* none: it went meanwhile */
+        /* LOOKUP_NONE means that the service was deleted meanwhile. */
+        problem = lookup_read_service(m, space, name, mem, ret);
     }
     return problem;
 }

@@ -19,26 +19,26 @@
 #include "daemon/store/lookup_map.h"
 #include "lib/base/arena.h"
 
-/* All there is of the service: endpoints and those that fail as they were told, nearest first. */
+/* Reads a service's full state: its healthy and its failing endpoints, each in stored order, nearest first. */
 int lookup_read_service(const struct lookup_map *m, struct bytes space, struct bytes name,
                         struct arena *mem, struct lookup_service *ret);
 
 int lookup_read_member(const struct lookup_map *m, const struct ulid *id, struct arena *mem,
                        struct lookup_member *ret);
 
-/* The members that are called so, without regard to the case of ASCII letters: mostly one; several only while those
- * that died are remembered. */
+/* Reads the ids of the members with this name, ignoring ASCII case. There is usually one, and several only while
+ * dead members are still remembered. */
 int lookup_read_named(const struct lookup_map *m, struct bytes name, struct arena *mem,
                       const struct ulid **ret, uint32_t *ret_n);
 
-/* The next one, in no order; begin with *at 0. Goes through all slots of the file, which for a member among 17,200
- * services is a millisecond: nothing for each request. LOOKUP_NONE after the last. */
+/* Iterators, in no particular order. Start with *at = 0; they return LOOKUP_NONE after the last item. They scan all
+ * slots, which takes about 1 ms to find a member among 17,200 services, so do not use them on every request. */
 int lookup_read_next_service(const struct lookup_map *m, uint64_t *at, struct arena *mem,
                              struct lookup_service *ret);
 int lookup_read_next_member(const struct lookup_map *m, uint64_t *at, struct arena *mem,
                             struct lookup_member *ret);
 
-/* The name as it is in the key of a row of kind NAMED: cut and in lower case. Returns its length. */
+/* Builds the key of a NAMED row: the name, truncated and in lower case. Returns the key's length. */
 size_t lookup_named_key(struct bytes name, char ret[LOOKUP_NAME_MAX]);
 
 #endif

@@ -1,11 +1,11 @@
 #ifndef KITH_STORE_LOOKUP_ROW_H
 #define KITH_STORE_LOOKUP_ROW_H
 /*
- * Reads one row of a lookup file (lookup_format.h) in place, while the writer may be overwriting it. Copies are valid
- * only once lookup_unchanged() confirms them. Before that they may be inconsistent, so no offset that leads out of the
- * row is followed.
+ * Reads one row of a lookup file (lookup_format.h) in place, while the writer may be overwriting it. As with a seqlock,
+ * copies are valid only once lookup_unchanged() confirms them. Before that they may be inconsistent, so every offset is
+ * checked against the row's bounds.
  *
- * This code is here and not in lookup_map.c because these few lines are the cost of a lookup.
+ * These functions are inline because they are the hot path of a lookup.
  */
 #include "daemon/store/lookup_format.h"
 
@@ -13,14 +13,14 @@
 #include <stddef.h>
 #include <string.h>
 
-struct lookup_row_ref {  /* a row as it was found; the texts it leads to are in the map */
-    const uint64_t *end; /* of the file */
+struct lookup_row_ref {  /* a snapshot of a row's header; the pointers lead into the map */
+    const uint64_t *end; /* end of the mapped file */
     const uint64_t *slot, *at;
-    uint64_t pointer, stamp; /* what the slot was, and the row's STAMP */
+    uint64_t pointer, stamp; /* the slot's value and the row's STAMP when found */
     uint32_t words, endpoints;
-    uint32_t endpoints_at; /* in words from its start */
+    uint32_t endpoints_at; /* in words from the row's start */
     uint8_t space_len, name_len;
-    bool gone; /* there is no such service (any more) */
+    bool gone; /* a tombstone, or not a service's basic row */
 };
 
 struct lookup_text_ref {
@@ -37,24 +37,26 @@ struct lookup_endpoint_ref {
     struct lookup_text_ref addr, port_name, node_name;
 };
 
-/* Room for a text of so many bytes and its zero: whole words are copied. */
+/* The buffer size for a string of `len` bytes and its NUL. Rounded up, because whole words are copied. */
 #define lookup_room(len) (((size_t)(len) + 8) / 8 * 8)
 
-/* The row that was found is still the one, so all that was read of it belongs together. */
+/* True if the row has not been replaced since it was found, so that all data read from it is consistent. */
 static inline bool lookup_unchanged(const struct lookup_row_ref *row)
 {
     __atomic_thread_fence(__ATOMIC_ACQUIRE);
-    /* The slot first: if another row came to stand in the same place meanwhile, its stamp is seen after. */
+    /* Read the slot first: if another row has reused the same block meanwhile, the second load sees the changed
+     * stamp. */
     return lookup_get_acquire(row->slot) == row->pointer &&
            lookup_get(&row->at[LOOKUP_ROW_STAMP]) == row->stamp;
 }
 
 static inline bool lookup_inside(const struct lookup_row_ref *row, uint64_t at, uint64_t words)
 {
-    return at >= LOOKUP_ROW_HEAD && at + words <= row->words; /* of 32 bits, so the sum is right */
+    /* The operands come from 32-bit fields, so the sum cannot overflow. */
+    return at >= LOOKUP_ROW_HEAD && at + words <= row->words;
 }
 
-/* These return false for what lies outside of the row: a mixture, or a damaged file. */
+/* The accessors below return false for data outside of the row, which means a concurrent write or a damaged file. */
 static inline bool lookup_endpoint(const struct lookup_row_ref *row, uint32_t i,
                                    struct lookup_endpoint_ref *ret)
 {
@@ -79,8 +81,8 @@ static inline bool lookup_endpoint(const struct lookup_row_ref *row, uint32_t i,
            ret->node_name.len <= LOOKUP_NAME_MAX && ret->tags_n <= LOOKUP_TAGS_MAX;
 }
 
-/* Copies the 16 bytes of the instance's or the node's ULID. Straight from the file: by way of a structure, the compiler
- * would fetch as one what was stored as two, for which a processor waits. */
+/* Copies the 16 bytes of the instance's or the node's ULID straight from the file. Through an intermediate struct,
+ * the compiler would read two 8-byte stores back with one load, causing a store-forwarding stall. */
 static inline void lookup_id(const struct lookup_endpoint_ref *endpoint,
                              enum lookup_endpoint_words which, uint8_t *ret)
 {
@@ -91,8 +93,9 @@ static inline void lookup_id(const struct lookup_endpoint_ref *endpoint,
     }
 }
 
-/* Copies the text and a zero: lookup_room() bytes, but at least LOOKUP_TEXT_ROOM, of which anything may come after the
- * zero. Addresses and names are mostly of one word or two, so two are copied: which it is, no processor foresees. */
+/* lookup_text() copies a string and a NUL. `ret` needs lookup_buffer_size() bytes, and at least
+ * LOOKUP_TEXT_BUFFER_MIN; the bytes after the NUL are arbitrary. Most addresses and names take one or two words, so
+ * two are always copied, which avoids an unpredictable branch. */
 #define LOOKUP_TEXT_ROOM 17
 static inline bool lookup_text(const struct lookup_row_ref *row, struct lookup_text_ref text,
                                char *ret)

@@ -17,7 +17,7 @@
 
 #define SLOTS_MIN 1024
 #define HEAP_MIN  ((uint64_t)8192)
-/* Of the slots, in quarters: beyond it, probes get long. */
+/* The index's maximum load factor, in quarters. Above it, probe sequences get long. */
 #define FILL_QUARTERS 3
 
 /* ---- words ---- */
@@ -29,7 +29,7 @@ static void put_word(struct lookup_table *t, uint64_t at, uint64_t word)
         t->trace(t->trace_arg, at, word);
 }
 
-/* Seen by others no earlier than all that was written before. */
+/* A reader that sees this word also sees all earlier writes. */
 static void put_word_after(struct lookup_table *t, uint64_t at, uint64_t word)
 {
     __atomic_store_n(&t->words[at], word, __ATOMIC_RELEASE);
@@ -37,7 +37,7 @@ static void put_word_after(struct lookup_table *t, uint64_t at, uint64_t word)
         t->trace(t->trace_arg, at, word);
 }
 
-/* Watchers sleep on the half of the word that always changes. Returns how many slept. */
+/* Watchers wait on a futex in the word's lower half, which always changes. Returns the number of watchers woken. */
 static uint64_t wake(const uint64_t *word)
 {
     const uint32_t *half = (const uint32_t *)word + (__BYTE_ORDER == __BIG_ENDIAN);
@@ -46,7 +46,7 @@ static uint64_t wake(const uint64_t *word)
     return count > 0 ? (uint64_t)count : 0;
 }
 
-/* ---- making ---- */
+/* ---- creating a table ---- */
 
 struct lookup_shape lookup_shape_for(uint64_t rows, uint64_t live_words)
 {
@@ -132,7 +132,8 @@ void lookup_table_deinit(struct lookup_table *t)
 
 /* ---- the heap ---- */
 
-/* Up to 8 units each number is a class; beyond, four to a doubling. */
+/* Returns the size class, and its block size in *ret_units. Each size up to 8 units has its own class. Above that,
+ * there are four classes per doubling. */
 static unsigned class_of(uint64_t row_words, uint64_t *ret_units)
 {
     uint64_t units = (row_words + LOOKUP_ROW_ALIGN - 1) / LOOKUP_ROW_ALIGN;
@@ -156,7 +157,7 @@ uint64_t lookup_block_words(uint64_t row_words)
     return units * LOOKUP_ROW_ALIGN;
 }
 
-/* Where a row may be written; 0: nowhere. */
+/* Returns the word offset of a block for the row, or 0 if the heap is full. */
 static uint64_t take_block(struct lookup_table *t, uint64_t row_words)
 {
     uint64_t units;
@@ -212,8 +213,8 @@ const uint64_t *lookup_table_get(const struct lookup_table *t, const struct look
     return t->words && lookup_find(&t->map, name, &row) == 0 ? row.at : NULL;
 }
 
-/* The words go to a place that readers of a former row may still look at: its stamp is gone before any of
- * them changes, and the new one comes after all of them. */
+/* Readers of an old row may still be reading this block. So the stamp is cleared before any other word changes, and
+ * the new stamp is written last. */
 static void write_row(struct lookup_table *t, uint64_t at, const uint64_t *row)
 {
     put_word(t, at + LOOKUP_ROW_STAMP, 0);

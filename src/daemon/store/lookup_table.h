@@ -15,27 +15,27 @@
 #include "daemon/store/lookup_map.h"
 #include "daemon/store/lookup_pack.h"
 
-#define LOOKUP_CLASSES 80 /* of blocks: 8 words to LOOKUP_ROW_MAX */
+#define LOOKUP_CLASSES 80 /* block size classes, from 8 words to LOOKUP_ROW_MAX */
 
 enum { LOOKUP_TABLE_FULL = 1 };
 
-/* Tests watch each word as it is written, in order, to stop a writer between any two. */
+/* A test hook that is called after each written word, so that tests can stop the writer between any two words. */
 typedef void lookup_trace(void *arg, uint64_t at, uint64_t word);
 
-struct
-    lookup_blocks { /* free ones of a class, the last freed on top; in units of LOOKUP_ROW_ALIGN */
+/* A stack of one size class's free blocks, as offsets in units of LOOKUP_ROW_ALIGN. */
+struct lookup_blocks {
     uint32_t *at;
     size_t count, cap;
 };
 
 struct lookup_table {
-    struct lookup_map map; /* the same words, for finding */
-    uint64_t *words;       /* NULL: none */
+    struct lookup_map map; /* a reader's view of `words`, for lookup_find() */
+    uint64_t *words;       /* the writable mapping; NULL: not open */
     uint64_t used_slots;
-    uint64_t rows;       /* that are not gone, of all kinds */
-    uint64_t heap_next;  /* where blocks were never given */
-    uint64_t live_words; /* in blocks that hold a row */
-    uint64_t woken;      /* watchers, by changes of what they watch; not by being retired */
+    uint64_t rows;       /* rows of all kinds, without tombstones */
+    uint64_t heap_next;  /* start of the never-allocated part of the heap */
+    uint64_t live_words; /* total size of the blocks in use */
+    uint64_t woken;      /* watchers woken by row changes, not counting retirement */
     struct lookup_blocks free[LOOKUP_CLASSES];
     lookup_trace *trace;
     void *trace_arg;
@@ -45,40 +45,41 @@ struct lookup_shape {
     uint64_t slots, heap_words;
 };
 
-/* What so many rows of `live_words` in blocks need, with room to grow to twice that. */
+/* Sizes a table for `rows` rows whose blocks total `live_words`, with at least twice as many slots and heap words. */
 struct lookup_shape lookup_shape_for(uint64_t rows, uint64_t live_words);
 
-/* Makes the file at PATH again, for this boot. 0 or -errno (-ENOSPC: no room on the disk). */
+/* Creates an empty table for this boot, replacing any file at `path`. Returns 0 or -errno (-ENOSPC: the disk is
+ * full). */
 int lookup_table_make(struct lookup_table *ret, const char *path, struct lookup_shape shape,
                       uint64_t generation);
-/* Unmaps it; the file stays. */
+/* Unmaps the table. The file stays. */
 void lookup_table_deinit(struct lookup_table *t);
 
-/* The words that a row of so many takes of the heap. */
+/* Returns the size of the heap block for a row of `row_words` words. */
 uint64_t lookup_block_words(uint64_t row_words);
 
-/* The row of that name here, or NULL; borrowed until the next put. */
+/* Returns the row with this name, or NULL. Valid until the next put. */
 const uint64_t *lookup_table_get(const struct lookup_table *t, const struct lookup_name *name);
 
-/* Writes the row, stamped and whole, in place of the name's former one, and wakes whom that concerns (nobody
- * sleeps on rows that are not services').
- * 0 or LOOKUP_TABLE_FULL: nothing was changed. */
+/* Writes a complete, stamped row, replacing any row of the same name. Wakes its watchers if it is a service's basic
+ * row. Returns 0, or LOOKUP_TABLE_FULL without changing anything. */
 int lookup_table_put(struct lookup_table *t, const uint64_t *row);
 
-/* Copies every row that is not gone, and what the header says of the time. 0 or LOOKUP_TABLE_FULL. */
+/* Copies all rows except tombstones, the highest stamp and the heartbeat. Returns 0 or LOOKUP_TABLE_FULL. */
 int lookup_table_copy(struct lookup_table *to, const struct lookup_table *from);
 
-/* The time as three clocks tell it; boot_us and mono_us 0: this process's are no other's. */
+/* A heartbeat's time on three clocks. boot_us and mono_us are 0 if this process's boot clock is offset from the
+ * host's. */
 struct lookup_beat {
     int64_t boot_us, wall_us, mono_us;
 };
 
 void lookup_table_beat(struct lookup_table *t, const struct lookup_beat *beat);
 
-/* Tells readers of a mapped file that another is about to take over its name, before it does: a writer that is killed
- * in between leaves readers who look, and not ones who never hear of it. False takes it back. `words` is writable. */
+/* Sets or clears RETIRED in the writable mapping `words`. Set it before replacing the file: if the writer is killed
+ * in between, readers merely check for a new file, whereas in the opposite order they would never notice it. */
 void lookup_retire(uint64_t *words, bool retired);
-/* Wakes the watchers of a retired file, once another has its name. */
+/* Wakes all watchers of a retired file. Call it after the file has been replaced. */
 void lookup_wake_all(const uint64_t *words, const struct lookup_map *map);
 
 #endif

@@ -100,7 +100,8 @@ static int write_at(int fd, const uint8_t *data, size_t len, uint64_t at)
     return 0;
 }
 
-/* Zeros up to `until`, where the file ends before: best effort, the entry itself makes it longer as well. */
+/* Extends the file with zeros to at least `until` bytes. Best effort, because writing the entry extends the file
+ * too. */
 static void make_room(struct redo *r, uint64_t until)
 {
     static const uint8_t zeros[REDO_STEP];
@@ -151,7 +152,7 @@ static int read_all(int fd, struct buf *ret)
     return n < 0 ? -errno : 0;
 }
 
-/* Adds the rows of an entry, whose check was right. False: they are not rows all the same. */
+/* Appends the rows of an entry whose checksum is valid. Returns false if they are malformed. */
 static bool take_rows(struct redo_content *c, struct bytes rows, size_t *cap)
 {
     while (rows.len) {
@@ -179,7 +180,7 @@ static bool take_rows(struct redo_content *c, struct bytes rows, size_t *cap)
     return true;
 }
 
-/* The entry at c->end with its rows. False: there is no good one. */
+/* Reads the header and the rows of the entry at c->end. Returns false if there is no valid entry. */
 static bool read_entry(const struct redo_content *c, uint64_t store_id, uint64_t *head,
                        struct bytes *ret_rows)
 {
@@ -228,7 +229,7 @@ void redo_content_deinit(struct redo_content *c)
     *c = (struct redo_content){0};
 }
 
-/* ---- in order of keys ---- */
+/* ---- sorting by key ---- */
 
 int redo_compare(const struct store_write *a, const struct store_write *b)
 {

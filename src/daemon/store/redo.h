@@ -30,37 +30,38 @@
 
 struct redo {
     int fd;
-    uint64_t end;     /* where the next entry goes */
-    uint64_t room;    /* length of the file */
+    uint64_t end; /* offset of the next entry */
+    uint64_t room;
     struct buf entry; /* scratch */
 };
 
-/* Opens or makes the file, which may have been made by an earlier run. 0 or -errno; then redo_close() all the same. */
+/* Opens the file, creating it if needed. Returns 0 or -errno. Call redo_close() in either case. */
 int redo_open(struct redo *ret, const char *path);
 void redo_close(struct redo *r);
 
-/* Nothing in it is needed any more: the next entry goes to its start. */
+/* Makes the next entry overwrite the start of the file. Call it when no entry is needed any more. */
 void redo_rewind(struct redo *r);
 
-/* Writes the batches as one entry, and syncs. 0: it is on disk. -errno: it does not count (though it may be read
- * after a crash), and another entry of the same number can be tried. */
+/* Writes the batches as one entry, and syncs. Returns 0 once the entry is durable. After -errno the entry is not
+ * acknowledged, though it may be replayed after a crash, and its number may be used again. */
 int redo_append(struct redo *r, uint64_t store_id, uint64_t number,
                 const struct effect_store *const *batches, size_t batches_n);
 
 struct redo_content {
-    struct buf bytes;           /* of the file */
-    struct store_write *writes; /* in order, of entries beyond `after`; they point into bytes */
+    struct buf bytes; /* the file's contents */
+    /* From the entries above `after`, in order; they point into `bytes`. */
+    struct store_write *writes;
     size_t writes_n;
     uint64_t first, last; /* numbers of those entries; 0: there are none */
-    uint64_t end;         /* of the last entry that can be read, whatever its number */
+    uint64_t end;         /* offset past the last valid entry, whatever its number */
 };
 
-/* Reads what of the file is good. 0 or -errno. */
+/* Reads the valid entries with numbers above `after`. Returns 0 or -errno. */
 int redo_read(const struct redo *r, uint64_t store_id, uint64_t after, struct redo_content *ret);
 void redo_content_deinit(struct redo_content *c);
 
-/* Brings the writes of several contents, oldest first, into the order of their keys (records first, then local ones),
- * each key once with what was written to it last. Returns how many; *ret is the caller's to free. */
+/* Merges the writes of `contents`, which are given oldest first, and keeps only the last write of each key. The
+ * result is sorted by key, with replicated records before local ones. Returns its length; the caller frees *ret. */
 size_t redo_sorted(const struct redo_content *contents, size_t contents_n,
                    struct store_write **ret);
 int redo_compare(const struct store_write *a, const struct store_write *b);

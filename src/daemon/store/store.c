@@ -17,7 +17,6 @@
 #define REDO_FILE "registry.redo-"
 #define ID_KEY    "kith-id"
 
-/* LMDB's and the system's codes as conditions of ours. */
 int store_problem_of(int rc)
 {
     switch (rc) {
@@ -84,7 +83,7 @@ static int failed_rc(struct store *s, int rc)
     return say_rc(s, &s->why, rc);
 }
 
-/* A file that ends before the last page it speaks of would kill us (SIGBUS) when that page is read. */
+/* Rejects a file that ends before its last used page, because reading that page would raise SIGBUS. */
 static int check_length(struct store *s, const char *path, struct buf *why)
 {
     MDB_envinfo info;
@@ -107,7 +106,7 @@ static int put_about(struct store *s, MDB_txn *txn, const char *name, const void
     return mdb_put(txn, s->about, &key, &value, 0);
 }
 
-/* False: there is none, or it is of another size. */
+/* Returns false if the key is absent, or its value is not `len` bytes long. */
 static bool get_about(struct store *s, MDB_txn *txn, const char *name, void *ret, size_t len)
 {
     MDB_val key = {strlen(name), (void *)(uintptr_t)name}, value;
@@ -118,19 +117,19 @@ static bool get_about(struct store *s, MDB_txn *txn, const char *name, void *ret
     return true;
 }
 
-/* A new file gets its format and an id; so does one from before there was a log. */
+/* Writes the format and a random id. Used for a new file, and for one in the format without a log. */
 static int make_about(struct store *s, MDB_txn *txn)
 {
     uint32_t format = STORE_FORMAT;
 
     while (getrandom(&s->id, sizeof(s->id), 0) != sizeof(s->id))
-        ; /* interrupted before the kernel has gathered any */
+        ; /* interrupted before the kernel's entropy pool was ready */
     int rc = put_about(s, txn, STORE_FORMAT_KEY, &format, sizeof(format));
 
     return rc ? rc : put_about(s, txn, ID_KEY, &s->id, sizeof(s->id));
 }
 
-/* An old file must have our format and nobody else's. */
+/* Loads the table `about`. An existing file must be Kith's, in a known format. */
 static int check_about(struct store *s, MDB_txn *txn, bool fresh, struct buf *why)
 {
     uint32_t format = 0;
@@ -151,7 +150,7 @@ static int check_about(struct store *s, MDB_txn *txn, bool fresh, struct buf *wh
 static int open_names(struct store *s, MDB_txn *txn, bool *ret_fresh)
 {
     MDB_stat stat_;
-    MDB_dbi names; /* the unnamed table, which holds the others' names */
+    MDB_dbi names; /* LMDB's unnamed table, which lists the named tables */
     int rc = mdb_dbi_open(txn, NULL, 0, &names);
 
     assert(rc == 0);
@@ -195,8 +194,7 @@ int store_open_env(struct store *s, struct buf *why)
 
     assert(rc == 0);
     mdb_env_set_maxdbs(s->env, 3);
-    mdb_env_set_mapsize(s->env,
-                        STORE_MAP_BYTES); /* LMDB takes the file's size when that is larger */
+    mdb_env_set_mapsize(s->env, STORE_MAP_BYTES); /* LMDB uses the file's size if that is larger. */
     rc = mdb_env_open(s->env, path, MDB_NOSUBDIR | MDB_NOTLS, 0600);
     if (rc) {
         problem = say_rc(s, why, rc);
@@ -211,9 +209,9 @@ int store_open_env(struct store *s, struct buf *why)
     return problem;
 }
 
-/* ---- the log at opening ---- */
+/* ---- opening the log ---- */
 
-/* Which of the two files is the older one, and which one is written on. */
+/* Determines which log file is active and whether the other is sealed. Returns STORE_TORN if entries are missing. */
 static int arrange(struct store *s, const struct redo_content *c)
 {
     unsigned newer = c[1].last > c[0].last, older = !newer;
@@ -312,14 +310,14 @@ void store_close(struct store *s)
     mem_free(s);
 }
 
-/* ---- reading it all ---- */
+/* ---- loading ---- */
 
 static struct bytes view(MDB_val v)
 {
     return bytes_of(v.mv_data, v.mv_size);
 }
 
-/* What the log says, beside what the file says; both in order of keys. */
+/* The log's writes, which override the file's rows. Both are sorted by key. */
 struct overlay {
     struct store_write *writes;
     size_t count, at;
@@ -341,7 +339,8 @@ static void take(struct loading *l, bool local, struct bytes key, struct bytes v
         l->s->records[l->records_n++] = value;
 }
 
-/* Takes the log's rows up to this key of the file, NULL: to the end of the table. True: the log has this one. */
+/* Adds the log's rows up to and including `key`, or all remaining rows of the table if `key` is NULL. Returns true
+ * if the log overrides `key`. */
 static bool take_over(struct loading *l, bool local, const struct bytes *key)
 {
     struct store_write until = {.local = local, .key = key ? *key : (struct bytes){0}};
@@ -381,7 +380,7 @@ static int load_table(struct loading *l, MDB_dbi dbi, size_t count)
     return rc;
 }
 
-/* The file as of now, and the log. 0 or an error of LMDB's or the system's. */
+/* Starts a read transaction and reads the log. Returns 0, an LMDB error code or an errno. */
 static int begin_reading(struct store *s)
 {
     int rc = mdb_txn_begin(s->env, NULL, MDB_RDONLY, &s->reading);

@@ -26,38 +26,38 @@
 #include "core/wire/event.h"
 #include "lib/base/buf.h"
 
-/* The size of the address space taken at first; doubled as the data grows. Files stay as small as the data. */
+/* The initial size of the memory map, which doubles as the data grows. It does not affect the size of the files. */
 #define STORE_MAP_BYTES ((size_t)64 << 20)
 
-/* A log file of this size is folded. Large enough that rows which are written often, or lie together, cost a page
- * once. */
+/* The log file size that triggers a checkpoint. Large enough that frequently written or adjacent rows share one page
+ * write. */
 #define STORE_FOLD_BYTES ((uint64_t)16 << 20)
-/* A log file grows no further; a transaction's pages and the memory for folding stay bounded with it. */
+/* A log file of this size accepts no more entries. This also bounds a checkpoint's dirty pages and memory. */
 #define STORE_REDO_MAX ((uint64_t)64 << 20)
 
-/* Raised when the layout changes: 2 is the log. Older ones are read. */
+/* Incremented when the layout changes. Format 2 has the write-ahead log. Older formats can still be read. */
 #define STORE_FORMAT 2u
 
 struct store;
 
 enum store_problem {
-    STORE_FOREIGN = 1, /* the file is not a registry of ours: another program's, or overwritten */
-    STORE_TORN, /* the file is shorter than its own index says, or older than its log: restored in part */
-    STORE_LOCKED,     /* another kithd has the folder open */
+    STORE_FOREIGN = 1, /* not a Kith registry: another program's file, or overwritten */
+    STORE_TORN,       /* The file is truncated or older than its log, as after a partial restore. */
+    STORE_LOCKED,     /* another kithd has the directory open */
     STORE_VERSION,    /* written by a newer version */
-    STORE_PERMISSION, /* the folder or a file in it cannot be read or written by this user */
-    STORE_FULL,       /* no room on the disk, in the quota, or in the file size limit */
-    STORE_BROKEN,     /* the disk or LMDB failed otherwise */
+    STORE_PERMISSION, /* this user cannot read or write the directory or a file in it */
+    STORE_FULL,       /* the disk, the quota or the file size limit is exhausted */
+    STORE_BROKEN,     /* any other disk or LMDB failure */
 };
 
-/* Opens DIR, making it and the file when absent. 0, or an enum store_problem with the reason and what to do
- * appended to *why; then *ret is NULL. */
+/* Opens the store in `dir`, creating the directory and the files if needed. Returns 0, or an enum store_problem with
+ * the reason and advice appended to *why and *ret set to NULL. */
 int store_open(struct store **ret, const char *dir, struct buf *why);
 void store_close(struct store *s);
 
-/* Everything, as it is in the file and the log; for the machine's start. Nothing is copied: the arrays are the
- * store's, what they point to is mapped from the file, and all of it is borrowed until store_load_end(), before
- * which nothing may be written. 0 or STORE_BROKEN. */
+/* store_load() returns the contents of the file merged with the log, for the state machine's start. The store owns
+ * the arrays, whose values point into the mapped file or the loaded log. They are valid until store_load_end(), and
+ * nothing may be written before that call. Returns 0 or STORE_BROKEN. */
 struct store_content {
     const struct bytes *records; /* in order of their keys */
     size_t records_n;
@@ -68,45 +68,46 @@ struct store_content {
 int store_load(struct store *s, struct store_content *ret);
 void store_load_end(struct store *s);
 
-/* Writes the batches in order, and syncs. 0: all of it is on disk. Otherwise STORE_FULL, STORE_PERMISSION or
- * STORE_BROKEN: none of it is, the store stays usable, and the same batches may be written again later;
- * store_why() has the reason. */
+/* Writes the batches in order, and syncs. Returns 0 once all are durable. After STORE_FULL, STORE_PERMISSION or
+ * STORE_BROKEN none is acknowledged, the store stays usable, and the caller may retry the same batches.
+ * store_last_error() has the reason. */
 int store_write(struct store *s, const struct effect_store *const *batches, size_t batches_n);
 
-/* The reason of the writer's last failure, for people; borrowed until the next call. */
+/* Returns the message for the writer's last failure. Valid until the next call on the store. */
 const char *store_why(struct store *s);
 
-/* ---- folding ---- */
+/* ---- checkpoints ---- */
 
-/* A log file of this size is folded from now on, in place of STORE_FOLD_BYTES. */
+/* Overrides STORE_CHECKPOINT_BYTES. */
 void store_fold_at(struct store *s, uint64_t bytes);
-/* There is enough to fold, or folding is the only way to get room. */
+/* True if a log file is sealed, the active one has reached the checkpoint size, or only a checkpoint can free space. */
 bool store_wants_fold(const struct store *s);
-/* A log file waits to be folded, or is being. */
+/* True if a log file is sealed: its checkpoint is pending or running. */
 bool store_has_sealed(const struct store *s);
-/* The log file in use is as long as it may be: write nothing before the fold under way has ended. */
+/* True if the active log file is full. Do not write until the pending checkpoint has finished. */
 bool store_is_behind(const struct store *s);
 
-/* Folding begins, of what was written until now; or again, of what an earlier attempt could not. */
+/* Seals the active log file and switches to the other one. Does nothing if a failed checkpoint has left a sealed
+ * file. */
 void store_fold_begin(struct store *s);
-/* Takes it over. 0, or STORE_FULL, STORE_PERMISSION or STORE_BROKEN, with the reason appended to *why: nothing is lost,
- * try again later. */
+/* Applies the sealed log file to the LMDB file. Returns 0, or STORE_FULL, STORE_PERMISSION or STORE_BROKEN with the
+ * reason in *why. A failure loses nothing; retry later. */
 int store_fold(struct store *s, struct buf *why);
-/* Folding ended so. */
+/* Takes the result of store_checkpoint(). On success, the sealed log file becomes free for reuse. */
 void store_fold_end(struct store *s, int problem);
 
-/* Instead of store_fold(), or after it: writes all that was folded into a new file at PATH, compact, which store_open()
- * of a folder that has it under the file's name opens. 0, or as store_fold(). */
+/* Writes a compacted copy of all checkpointed data to `path`. Call it instead of store_checkpoint(), or after it.
+ * store_open() accepts the copy as registry.mdb. Returns 0, or an enum store_problem with the reason in *why. */
 int store_copy(struct store *s, const char *path, struct buf *why);
 
-/* Counts for `kith info`; from any thread. */
+/* Statistics for `kith info`. Any thread may read them. */
 struct store_stats {
-    uint64_t syncs; /* of the log since the store was opened: what group commit is measured by */
-    uint64_t folds; /* that succeeded */
-    uint64_t redo_bytes; /* in the log, not folded yet */
+    uint64_t syncs;      /* log syncs since the store was opened; measures group commit */
+    uint64_t folds;      /* successful checkpoints */
+    uint64_t redo_bytes; /* in the log, not checkpointed yet */
     uint64_t file_bytes; /* up to the last page in use */
-    uint64_t map_bytes;  /* address space taken */
-    uint64_t free_pages; /* in the file, given up, to be used again */
+    uint64_t map_bytes;  /* size of the memory map */
+    uint64_t free_pages; /* pages on LMDB's free list */
 };
 
 void store_stats(const struct store *s, struct store_stats *ret);

@@ -10,7 +10,8 @@ struct reading {
     MDB_txn *txn;
 };
 
-/* Like the registry's own file; a copy is compact, so its length is what its index says. */
+/* Opens the backup and starts a read transaction. Like store_open(), rejects a file that ends before its last used
+ * page. */
 static int open_file(struct reading *r, const char *path)
 {
     MDB_envinfo info;

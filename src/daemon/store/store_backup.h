@@ -7,8 +7,8 @@
 #include "lib/base/arena.h"
 #include "lib/base/buf.h"
 
-/* Every record, in `mem`. 0, or an enum store_problem (store.h) with the reason appended to *why. The file is only
- * read, and may be anybody's. */
+/* Copies every record into `mem`. Returns 0, or an enum store_problem (store.h) with the reason appended to *why.
+ * The file is opened read-only, so it may belong to any user. */
 int backup_read(const char *path, struct arena *mem, const struct bytes **ret_records,
                 size_t *ret_records_n, struct buf *why);
 

@@ -11,7 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* Copy on write touches a path of the tree for each write, never deeper than this. */
+/* An upper bound on the B-tree's depth. Each write copies one path from the root to a leaf. */
 #define PATH_PAGES 8
 
 void store_fold_at(struct store *s, uint64_t bytes)
@@ -60,7 +60,7 @@ void store_fold_end(struct store *s, int problem)
 
 /* ---- space ---- */
 
-/* Pages that the writes may take, at most: what they hold, and the copied paths to it. */
+/* Returns an upper bound on the pages that the writes need, for their data and for the copied tree paths. */
 static size_t pages_for(const struct store_write *writes, size_t writes_n, size_t page, size_t used)
 {
     size_t content = PATH_PAGES;
@@ -70,8 +70,8 @@ static size_t pages_for(const struct store_write *writes, size_t writes_n, size_
     return content + (writes_n < used ? writes_n : used) * PATH_PAGES;
 }
 
-/* Makes the map and the file long enough beforehand. The file only in name (it stays sparse): LMDB does not
- * write pages that it took and gave back, and store_open() counts on the file to reach its last page. */
+/* Enlarges the map and the file before a transaction. The file is extended sparsely: LMDB does not write pages that
+ * it allocated and freed again, but store_open() requires the file to reach its last page. */
 static int make_room(struct store *s, const struct store_write *writes, size_t writes_n)
 {
     char *path = bytes_to_str(buf_bytes(&s->path));
@@ -95,7 +95,7 @@ static int make_room(struct store *s, const struct store_write *writes, size_t w
     return rc;
 }
 
-/* LMDB keeps what was given up as lists of page numbers, whose first word is how many. */
+/* LMDB stores freed pages as lists of page numbers. Each list starts with its length. */
 static uint64_t count_free(MDB_txn *txn)
 {
     MDB_cursor *cursor;
@@ -133,7 +133,7 @@ void store_measure(struct store *s)
 
 void store_stats(const struct store *s, struct store_stats *ret)
 {
-    struct store *m = (struct store *)(uintptr_t)s; /* C17 loads no const atomics */
+    struct store *m = (struct store *)(uintptr_t)s; /* C17's atomic_load() takes no const */
 
     *ret = (struct store_stats){
         .syncs = atomic_load(&m->syncs),
@@ -145,7 +145,7 @@ void store_stats(const struct store *s, struct store_stats *ret)
     };
 }
 
-/* ---- taking over ---- */
+/* ---- checkpointing ---- */
 
 static int put_one(struct store *s, MDB_txn *txn, const struct store_write *w)
 {
@@ -188,7 +188,7 @@ static int put_all(struct store *s, const struct store_write *writes, size_t wri
     return rc;
 }
 
-/* A write cut short by a full disk comes out of LMDB as EIO. */
+/* LMDB reports a short write on a full disk as EIO. */
 static int fold_problem(const struct store *s, int rc, struct buf *why)
 {
     if (rc == EIO)
@@ -213,17 +213,17 @@ static int open_again(struct store *s, struct buf *why)
                                                                                 : STORE_BROKEN;
 }
 
-/* LMDB keeps the pages of its largest transaction for the next one: after 60,000 rows 50 MB. Only closing it frees
- * them. */
+/* LMDB keeps the page buffers of its largest transaction for reuse: 50 MB after 60,000 rows. Only closing the
+ * environment frees them, so it is reopened after a checkpoint of this many rows. */
 #define FOLD_LARGE 4096u
 
 static void let_pages_go(struct store *s)
 {
     struct buf why = {0};
 
-    (void)open_again(s, &why); /* or again at the next fold, which says why not */
+    (void)open_again(s, &why); /* on failure, the next checkpoint retries and reports the error */
     buf_deinit(&why);
-    malloc_trim(/* pad= */ 0); /* such a burst left holes behind elsewhere, too */
+    malloc_trim(/* pad= */ 0); /* such a burst also leaves free memory elsewhere in the heap */
 }
 
 int store_fold(struct store *s, struct buf *why)
@@ -255,7 +255,7 @@ int store_fold(struct store *s, struct buf *why)
     return problem;
 }
 
-/* ---- a copy ---- */
+/* ---- backups ---- */
 
 int store_copy(struct store *s, const char *path, struct buf *why)
 {

@@ -1,6 +1,6 @@
 #ifndef KITH_STORE_INTERNAL_H
 #define KITH_STORE_INTERNAL_H
-/* What store.c and store_fold.c share. */
+/* Declarations shared by store.c and store_checkpoint.c. */
 #include "daemon/store/redo.h"
 #include "daemon/store/store.h"
 
@@ -8,45 +8,46 @@
 #include <stdatomic.h>
 
 #define STORE_FORMAT_KEY "kith-format"
-#define FOLDED_KEY       "kith-folded" /* number of the newest entry of the log that is in the file */
+#define FOLDED_KEY       "kith-folded" /* holds the number of the last checkpointed log entry */
 
 struct store {
-    struct buf path; /* of the data file */
+    struct buf path; /* of the LMDB file */
     int lock_fd;
-    uint64_t id; /* drawn when the file was made; entries of the log bear it */
+    uint64_t id; /* random, chosen when the file is created; every log entry carries it */
 
-    /* The writer's. */
+    /* Owned by the writer thread. */
     struct redo redo[2];
-    unsigned active;      /* the one that is written to; the other is empty or sealed */
-    bool sealed;          /* the other waits to be folded, or is being */
-    uint64_t fold_at;     /* bytes of a log file */
-    bool no_room;         /* the last write failed so */
-    uint64_t number;      /* of the newest entry */
-    uint64_t sealed_last; /* of the newest entry of the sealed file */
+    unsigned active;      /* index of the log file being written; the other is empty or sealed */
+    bool sealed;          /* the other log file's checkpoint is pending or running */
+    uint64_t fold_at;     /* log file size that triggers a checkpoint */
+    bool no_room;         /* the last append failed with STORE_FULL */
+    uint64_t number;      /* number of the newest log entry */
+    uint64_t sealed_last; /* number of the sealed file's newest entry */
     struct buf why;
 
-    /* Between store_load() and its end. */
+    /* Valid between store_load() and store_load_end(). */
     MDB_txn *reading;
     struct redo_content loaded[2]; /* the log, the older file first */
     struct bytes *records;
     struct local_row *locals;
 
-    /* Whose turn it is: the folder's between begin and end, else the writer's. */
+    /* Owned by the checkpointer between store_checkpoint_begin() and store_checkpoint_end(), otherwise by the
+     * writer. */
     MDB_env *env;
     MDB_dbi about, record, local;
-    uint64_t folded; /* number of the newest entry in the file */
-    bool stale;      /* a failure left LMDB's environment unusable: open it again first */
+    uint64_t folded; /* number of the newest log entry in the LMDB file */
+    bool stale;      /* a failure may have left LMDB's environment unusable */
 
     _Atomic uint64_t syncs, folds, file_bytes, map_bytes, free_pages, redo_bytes[2];
 };
 
-/* LMDB's and the system's codes as conditions of ours. */
+/* Maps an LMDB error code or an errno to an enum store_problem. */
 int store_problem_of(int rc);
-/* Replaces *why by "PATH: what; what to do". Returns the problem. */
+/* Replaces *why with "PATH: what; advice". Returns `problem`. */
 int store_say(const struct store *s, struct buf *why, int problem, const char *what);
 /* Counts pages for store_stats(). */
 void store_measure(struct store *s);
-/* Opens the LMDB file and its tables. 0 or a problem, with the reason. */
+/* Opens the LMDB file and its tables. Returns 0, or an enum store_problem with the reason in *why. */
 int store_open_env(struct store *s, struct buf *why);
 
 #endif

@@ -8,11 +8,11 @@
 #include "daemon/transfer/program.h"
 #include "lib/base/ulid.h"
 
-struct discards { /* a zeroed one is valid */
+struct discards { /* valid when zeroed */
     struct program remover;
     struct pollset *set;
     const char *data;
-    bool again; /* more was added while the remover ran */
+    bool again; /* layers were added to the trash while the remover ran */
 };
 
 /* `set` and `data`, the daemon's directory, are borrowed until discards_deinit(). */

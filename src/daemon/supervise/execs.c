@@ -16,32 +16,32 @@
 #include <unistd.h>
 
 #define SESSIONS_MAX 256            /* running or exited */
-#define LOOK_US      (20 * KITH_MS) /* for the end of a program that has closed its output */
+#define LOOK_US      (20 * KITH_MS) /* poll interval for a program's exit */
 
-struct source { /* what the program writes on one descriptor */
-    int fd;     /* -1: it writes no more */
+struct source { /* the program's stdout or stderr */
+    int fd;     /* -1: closed */
     struct pollset_item item;
     struct buf held;
-    uint64_t from; /* of held, from the begin */
+    uint64_t from; /* stream offset of the first buffered byte */
 };
 
 struct session {
     struct session *next;
     struct execs *all;
     struct ulid id, node;
-    struct ulid instance;   /* zero: the session ends with the instance anyway */
+    struct ulid instance;   /* zero if the program exits with the instance anyway */
     struct process process; /* kith-run */
-    struct source out[2];   /* a terminal has one */
+    struct source out[2];   /* a terminal uses only the first */
     int in_fd;              /* -1: closed */
     struct pollset_item in_item;
     struct buf in;
     uint64_t in_taken;
     bool in_ends, is_terminal, has_ended;
-    bool is_told;     /* to end */
+    bool is_told;
     bool is_orphaned; /* its instance exited first */
     bool is_reported; /* its exit status has been sent */
     int64_t status;
-    uint64_t asked; /* the question that waits; 0: none */
+    uint64_t asked; /* the poll that awaits a response; 0: none */
     kith_time answer_us, asked_us;
 };
 
@@ -57,7 +57,7 @@ struct execs *execs_new(const struct execs_config *c)
     return s;
 }
 
-/* ---- a session's end ---- */
+/* ---- closing a session ---- */
 
 static void close_source(struct source *o)
 {
@@ -88,7 +88,7 @@ static void session_free(struct session *x)
     mem_free(x);
 }
 
-/* kith-run ends it, and all that it has started. */
+/* Asks kith-run to kill the program and all its descendants. */
 static void end_program(struct session *x)
 {
     process_signal(&x->process, SIGRTMIN, SIGKILL);
@@ -107,7 +107,7 @@ void execs_free(struct execs *s)
     mem_free(s);
 }
 
-/* ---- answers ---- */
+/* ---- responses ---- */
 
 static void fail(struct execs *s, uint64_t request, const char *why)
 {
@@ -148,7 +148,7 @@ static void answer(struct session *x)
     x->asked = 0;
 }
 
-/* ---- what goes in and out ---- */
+/* ---- input and output ---- */
 
 static void read_source(struct session *x, struct source *o)
 {
@@ -156,7 +156,7 @@ static void read_source(struct session *x, struct source *o)
     ssize_t got = read(o->fd, chunk, sizeof chunk);
     if (got > 0)
         buf_append(&o->held, chunk, (size_t)got);
-    else if (got == 0 || (errno != EAGAIN && errno != EINTR)) /* of a terminal: EIO */
+    else if (got == 0 || (errno != EAGAIN && errno != EINTR)) /* a closed terminal gives EIO */
         close_source(o);
     pollset_want(&o->item, o->held.len < EXECS_KEPT ? ZMQ_POLLIN : 0);
     if (x->asked != 0 && o->held.len > 0)
@@ -180,7 +180,7 @@ static void write_input(void *arg)
     struct session *x = arg;
     ssize_t wrote = x->in.len > 0 ? write(x->in_fd, x->in.data, x->in.len) : 0;
     if (wrote < 0 && errno != EAGAIN && errno != EINTR) {
-        close_input(x); /* it takes no more */
+        close_input(x); /* the program accepts no more input */
         return;
     }
     if (wrote > 0) {
@@ -192,7 +192,7 @@ static void write_input(void *arg)
         close_input(x);
 }
 
-/* What came before, and was said again, is passed over. */
+/* Buffers and writes the request's input, skipping retransmitted bytes. */
 static void take_input(struct session *x, const struct exec *q)
 {
     uint64_t known = x->in_taken - q->input_from;
@@ -207,7 +207,7 @@ static void take_input(struct session *x, const struct exec *q)
         write_input(x);
 }
 
-/* Up to there it has arrived. */
+/* Discards the output before the offset `until`, which the client has acknowledged. */
 static void drop_output(struct source *o, uint64_t until)
 {
     if (until <= o->from || until - o->from > o->held.len)
@@ -221,7 +221,7 @@ static void drop_output(struct source *o, uint64_t until)
 
 /* ---- start ---- */
 
-struct ends { /* of what joins this thread with the program */
+struct ends { /* both ends of the program's stdin, stdout and stderr */
     int here[3], there[3];
 };
 
@@ -278,7 +278,7 @@ static void join(struct session *x, const struct ends *e)
     }
 }
 
-/* NULL, or why not. */
+/* Returns NULL, or an error message. */
 static const char *start(struct session *x, const struct effect_exec *e, const struct exec *q,
                          struct arena *mem)
 {
@@ -322,7 +322,8 @@ static struct session *find(const struct execs *s, const struct ulid *id)
     return x;
 }
 
-/* A session stays after its exit status has been sent, in case that answer is lost, until its place is needed. */
+/* Returns true if another session may start. A session is kept after its exit status was sent, in case that response
+ * is lost. At SESSIONS_MAX, the oldest such session is evicted. */
 static bool make_room(struct execs *s)
 {
     struct session **oldest = NULL;
@@ -339,7 +340,7 @@ static bool make_room(struct execs *s)
     return true;
 }
 
-/* The session of a question, or NULL: that was answered. */
+/* Finds or starts the request's session. Returns NULL after sending an error response. */
 static struct session *open_session(struct execs *s, const struct effect_exec *e,
                                     const struct exec *q, struct arena *mem)
 {
@@ -376,7 +377,7 @@ void execs_ask(struct execs *s, const struct effect_exec *e)
         exec_decode(&q, e->question, &mem, &err) == 0 ? open_session(s, e, &q, &mem) : NULL;
     if (x != NULL) {
         if (x->asked != 0)
-            answer(x); /* whoever asked is not there any more, or does not wait for it */
+            answer(x); /* the client is no longer waiting for the previous poll */
         x->asked = e->request;
         x->asked_us = clock_now_us();
         x->answer_us = x->asked_us + kith_time_min(q.wait_ms * KITH_MS, EXECS_WAIT_US);
@@ -403,7 +404,7 @@ void execs_instance_exited(struct execs *s, const struct ulid *instance)
     }
 }
 
-/* ---- time ---- */
+/* ---- exits and timeouts ---- */
 
 static void look_for_end(struct session *x)
 {
@@ -415,7 +416,7 @@ static void look_for_end(struct session *x)
     if (x->is_orphaned && x->status != 0)
         buf_printf(&x->out[1].held, "kith: the instance has stopped%s",
                    x->is_terminal ? "\r\n" : "\n");
-    if (x->is_terminal) { /* what is left in it has been read: nobody writes any more */
+    if (x->is_terminal) { /* drain and close the terminal, which has no writer any more */
         while (x->out[0].fd >= 0 && x->out[0].held.len < EXECS_KEPT) {
             size_t before = x->out[0].held.len;
             read_source(x, &x->out[0]);

@@ -12,30 +12,29 @@
 
 #include <czmq.h>
 
-#define EXECS_MAX 16
-#define EXECS_KEPT                                                                                 \
-    (256u << 10) /* bytes of output that nobody has fetched; then the program waits */
-#define EXECS_WAIT_US   (5 * KITH_SEC)  /* an answer waits so long at most */
-#define EXECS_SILENT_US (30 * KITH_SEC) /* one that nobody asks about is ended */
+#define EXECS_MAX       16
+#define EXECS_KEPT      (256u << 10)    /* bytes of unacknowledged output at which reading pauses */
+#define EXECS_WAIT_US   (5 * KITH_SEC)  /* the longest that a poll is held open */
+#define EXECS_SILENT_US (30 * KITH_SEC) /* a session without a poll for this long is closed */
 
 struct execs;
 
 struct execs_config { /* borrowed until execs_free() */
     struct pollset *set;
-    zsock_t *pipe; /* where EVENT_EXEC_SAID goes */
+    zsock_t *pipe; /* receives the responses, as EVENT_EXEC_SAID */
     const char *data, *kith_run;
-    uint64_t open_files; /* limit that programs get; 0: the daemon's own */
+    uint64_t open_files; /* the programs' open-file limit; 0: the daemon's own */
 };
 
 struct execs *execs_new(const struct execs_config *c);
-void execs_free(struct execs *s); /* ends all that run; fine with NULL */
+void execs_free(struct execs *s); /* kills the running programs; accepts NULL */
 
 void execs_ask(struct execs *s, const struct effect_exec *e);
 
 /* Kills the programs that `kith exec` runs in this instance, whose process has exited. Its data may move next. */
 void execs_instance_exited(struct execs *s, const struct ulid *instance);
 
-/* After each wait of the set. */
+/* Reaps programs, answers due polls and expires sessions. Call it after each pollset_wait(). */
 void execs_time(struct execs *s, kith_time now_us);
 kith_time execs_deadline(const struct execs *s);
 

@@ -20,7 +20,7 @@ static int launch(struct launched *l, struct spawn_plan *plan)
     plan->blocked = plan->defaults = SPAWN_ALL_SIGNALS;
     plan->group = SPAWN_OWN_SESSION;
     errno = spawn_start(&pid, plan);
-    /* A child that nobody has waited for is there, if only as a zombie. */
+    /* An unreaped child still exists, at least as a zombie, so its pid cannot have been reused. */
     return errno != 0 || !process_open(&l->process, pid, /* start_time= */ 0);
 }
 
@@ -77,7 +77,7 @@ int launcher_joined(struct launched *ret, char *const argv[], char *const env[],
 /* ---- users ---- */
 
 #define GROUPS_MAX 64
-#define ROOM       16384 /* for what NSS says of a user */
+#define ROOM       16384 /* for getpwnam_r() */
 
 struct bytes user_ids(struct arena *mem, struct bytes name)
 {

@@ -14,13 +14,13 @@ struct launched {
     int report_fd; /* non-blocking; see rundir.h. -1 for a check */
 };
 
-/* `kith-run DIR`, which holds the secrets (runsecrets.h). 0, or 1 with errno. */
+/* Starts `kith-run DIR`, and passes it the lock and the secrets (runsecrets.h). Returns 0, or 1 with errno set. */
 int launcher_runner(struct launched *ret, const char *kith_run, const char *dir, int lock_fd,
                     const struct run_secrets *secrets);
 
-/* argv[0] is kith-run's path. 0, or 1 with errno. */
+/* Starts kith-run, whose path is argv[0], with /dev/null as its stdio. Returns 0, or 1 with errno set. */
 int launcher_check(struct launched *ret, char *const argv[], char *const env[]);
-/* The same with these as descriptors 0, 1 and 2. */
+/* Like launcher_start_check(), with `fds` as stdin, stdout and stderr. */
 int launcher_joined(struct launched *ret, char *const argv[], char *const env[], const int fds[3]);
 
 /* ---- users ---- */
@@ -30,8 +30,8 @@ int launcher_joined(struct launched *ret, char *const argv[], char *const env[],
  * load the NSS libraries for each process and each health check, which takes as long as all its other work.
  */
 
-/* "UID:GID:GROUP,GROUP...", in mem. Empty: there is no such user, it has too many groups to be told, or this process is
- * not root: then kith-run says what is wrong. */
+/* Returns "UID:GID:GROUP,GROUP...", allocated in `mem`. The result is empty if the user is unknown or has too many
+ * groups, or if this process is not root. kith-run then reports any error. */
 struct bytes user_ids(struct arena *mem, struct bytes name);
 
 #endif

@@ -37,13 +37,13 @@
 struct instance {
     struct ulid id;
     char *dir;
-    int report_fd; /* -1 once it has told how it started */
-    struct report *
-        failed; /* why it did not start: told when its kith-run has cleaned up, and it can be tried again */
-    struct lineage_found data;                 /* what it started with; zero: they do not count */
-    struct process runner;                     /* its kith-run */
-    kith_time kill_at_us;                      /* KITH_NEVER, or when kith-run itself is killed */
-    struct pollset_item end_item, report_item; /* of the pidfd, if there is one, and of report_fd */
+    int report_fd; /* -1 once kith-run has reported the result of the start */
+    /* The report of a failed start. Held back until kith-run has cleaned up and exited, so that a retry is possible. */
+    struct report *failed;
+    struct lineage_found data; /* the persistent data at the start; zero if stateless */
+    struct process runner;     /* its kith-run */
+    kith_time kill_at_us;      /* KITH_NEVER, or when kith-run itself is killed */
+    struct pollset_item end_item, report_item; /* for the pidfd, if any, and for report_fd */
     TREE_ENTRY(instance) by_id;
 };
 
@@ -62,13 +62,13 @@ struct procs {
     char *data, *run, *kith_run, *default_user;
     uint64_t open_files, image_bytes;
     struct instance_tree instances;
-    struct execs *execs; /* NULL: nobody has wanted one */
-    struct sizes *sizes; /* likewise */
+    struct execs *execs; /* NULL until first used */
+    struct sizes *sizes; /* NULL until first used */
     struct discards discards;
-    kith_time sweep_us; /* when the retention of former instances is due */
+    kith_time sweep_us; /* when log retention next runs for exited instances */
 };
 
-/* ---- the config, and the actor's memory ---- */
+/* ---- setup and the table of instances ---- */
 
 struct procs *procs_new(const struct procs_config *c)
 {
@@ -124,14 +124,14 @@ void procs_free(struct procs *p)
     mem_free(p);
 }
 
-/* NULL: it does not run. */
+/* Returns NULL if the instance is not running. */
 static struct instance *procs_instance(struct procs *p, const struct ulid *id)
 {
     struct instance key = {.id = *id};
     return TREE_FIND(instance_tree, &p->instances, &key);
 }
 
-/* Waits for its end and its reports. report_fd: -1 when it has told how it started. */
+/* Adds an instance, and watches for its exit and its reports. `report_fd` is -1 for an adopted instance. */
 static void procs_watch(struct procs *p, const struct ulid *id, const char *dir,
                         const struct process *runner, int report_fd)
 {
@@ -183,7 +183,7 @@ static void tell_exited(struct procs *p, const struct ulid *id, const struct run
 
 /* ---- the directory of an instance ---- */
 
-/* What an instance is to find in its files by now may be what it has. */
+/* Rewrites a running instance's files, and notifies kith-run only if their content has changed. */
 static void procs_renew_files(struct procs *p, const struct effect_files *e)
 {
     struct instance *i = procs_instance(p, &e->instance);
@@ -203,7 +203,7 @@ static void procs_renew_files(struct procs *p, const struct effect_files *e)
     arena_deinit(&mem);
 }
 
-/* Writes the file `source`, unless it is up to date. True: it has changed. */
+/* Writes the file `source`, unless it is up to date. Returns true if the content differed. */
 static bool procs_put_source(const char *dir, const struct run_source *source)
 {
     struct arena mem = {0};
@@ -229,11 +229,12 @@ static void procs_renew_source(struct procs *p, const struct effect_log_source *
     arena_deinit(&mem);
 }
 
-/* What it has written: in its data folder, and of a container in its own files. The id may also be a volume's. */
+/* Measures an instance's disk usage: its data directory and its container's writable layer. The id may also be a
+ * volume's. */
 static void procs_measure(struct procs *p, const struct effect_size *e)
 {
     const struct ulid *id = &e->id;
-    /* The id of a data directory may be that of the first instance that had it. */
+    /* A data directory may have the same id as the first instance that used it. */
     struct instance *i = e->directory.len ? NULL : procs_instance(p, id);
     struct arena mem = {0};
     struct run_intent intent;
@@ -261,7 +262,8 @@ static struct run_secrets secrets_of(const struct effect_start *e)
     return (struct run_secrets){e->instance, e->secrets, e->secrets_n};
 }
 
-/* Fills *ret from the effect; false and *why when it cannot be an intent. */
+/* Builds the intent, kith-run's description of the instance, from the effect. Returns false and sets *why if it is
+ * invalid. */
 static bool make_intent(struct procs *p, const struct effect_start *e, struct run_intent *ret,
                         struct arena *mem, const char **why)
 {
@@ -304,7 +306,8 @@ static bool make_intent(struct procs *p, const struct effect_start *e, struct ru
     return *why == NULL;
 }
 
-/* Writes the intent and starts kith-run under the directory's lock. NULL, or why not. */
+/* Writes the intent and starts kith-run under the directory's lock. Returns NULL, or an error message. On failure,
+ * *ret_by_host is true if the host is at fault. */
 static const char *launch(struct procs *p, const struct effect_start *e,
                           const struct run_intent *intent, const char *dir,
                           const struct lineage_found *data, bool *ret_by_host, struct arena *mem)
@@ -347,7 +350,7 @@ static const char *launch(struct procs *p, const struct effect_start *e,
     return NULL;
 }
 
-/* NULL, or why it cannot start with the data that it is to have. */
+/* Prepares the data directory of an instance with persistent data. Returns NULL, or an error message. */
 static const char *settle_data(const struct effect_start *e, const struct run_intent *intent,
                                struct lineage_found *ret, bool *ret_by_host, struct arena *mem)
 {
@@ -387,7 +390,8 @@ static void start(struct procs *p, const struct effect_start *e)
     arena_deinit(&mem);
 }
 
-/* "+": what it says, or the file that an older kith-run has written before. */
+/* Parses a success report, which begins with "+". An older kith-run puts the pid and the start time only into its
+ * state file. Returns false for any other report. */
 static bool has_started(const struct instance *i, const char *text, struct event_started *ret)
 {
     struct arena mem = {0};
@@ -400,7 +404,7 @@ static bool has_started(const struct instance *i, const char *text, struct event
     return told;
 }
 
-/* kith-run has told how it went, or has ended without. */
+/* Handles a report from kith-run about the start, or EOF if kith-run exited without one. */
 static void on_report(struct procs *p, struct instance *i)
 {
     char text[RUNDIR_REPORT_MAX + 1];
@@ -429,9 +433,10 @@ static void on_report(struct procs *p, struct instance *i)
     }
 }
 
-/* ---- end ---- */
+/* ---- signals, exits and cleanup ---- */
 
-/* kith-run has ended: normally after it wrote the status and killed all, else all is killed here. */
+/* Handles kith-run's exit. Normally it has written the exit status and killed the instance's processes. If there is
+ * no status, they are killed here. */
 static void on_end(struct procs *p, struct instance *i)
 {
     struct run_exit e;
@@ -442,17 +447,17 @@ static void on_end(struct procs *p, struct instance *i)
     bool known = rundir_exit(i->dir, &e);
     if (!known) {
         e = (struct run_exit){.status = EXIT_UNKNOWN};
-        /* While kith-run is a zombie its number, and so the session's, is still its own. */
+        /* While kith-run is a zombie, its pid, which is also the session id, cannot be reused. */
         char marker[64];
         snprintf(marker, sizeof marker, "%s=%s", RUNDIR_MARKER, ulid_text(&i->id).s);
         procfs_kill_instance(i->runner.pid, marker);
         confine_sweep("", ulid_text(&i->id).s);
     }
-    process_reap(&i->runner); /* ours, or adopted: then no child */
+    process_reap(&i->runner); /* no effect on an adopted process, which is not our child */
     if (i->failed != NULL)
         mail_send(p->pipe, i->failed);
     i->failed = NULL;
-    /* A failed start has been cleaned, and told by EVENT_STARTED. */
+    /* After a failed start there is no intent file, and EVENT_STARTED has reported the failure. */
     if (rundir_path(intent, i->dir, "intent", NULL) && stat(intent, &st) == 0)
         tell_exited(p, &i->id, &e);
     forget(p, i);
@@ -463,14 +468,15 @@ static void pass_signal(struct procs *p, const struct effect_signal *e)
     struct instance *i = procs_instance(p, &e->instance);
     if (i == NULL)
         return;
-    if (e->signal != SIGHUP) /* which tells of news */
+    /* The file `told` records a stop request. SIGHUP only announces a change. */
+    if (e->signal != SIGHUP)
         (void)rundir_write(i->dir, "told", (struct bytes){0}, /* sync= */ false);
     process_signal(&i->runner, SIGRTMIN, e->signal);
     if (e->signal == SIGKILL && i->kill_at_us == KITH_NEVER)
         i->kill_at_us = clock_now_us() + PROCS_KILL_WAIT_US;
 }
 
-/* kith-run reads it when the time that it knows of is over. */
+/* Writes the new lease. kith-run reads the file when its current lease expires. */
 static void extend(struct procs *p, const struct effect_lease *e)
 {
     struct instance *i = procs_instance(p, &e->instance);
@@ -482,7 +488,7 @@ static void extend(struct procs *p, const struct effect_lease *e)
     buf_deinit(&out);
 }
 
-/* kith-run did not manage: it and everything of the instance is killed from here. */
+/* Kills kith-run and all processes of each instance whose kith-run did not carry out a SIGKILL in time. */
 static void kill_overdue(struct procs *p, kith_time now_us)
 {
     struct instance *i;
@@ -503,11 +509,12 @@ static void clean(struct procs *p, const struct ulid *id)
     if (procs_instance(p, id) != NULL || !procs_dir(p, id, dir))
         return;
     rundir_clean(dir);
-    runsecrets_remove(id); /* where kith-run was killed */
+    runsecrets_remove(id); /* left behind if kith-run was killed */
     p->sweep_us = kith_time_min(p->sweep_us, clock_now_us() + PROCS_SWEEP_US);
 }
 
-/* The wall clock may be set meanwhile, so it waits for an hour at most. */
+/* Applies log retention and schedules the next pass. The delay is capped at an hour, because the wall clock may be
+ * set meanwhile. */
 static void sweep(struct procs *p)
 {
     int64_t wall_ms = clock_wall_us() / KITH_MS, due_ms = log_retention_sweep(p->run, wall_ms);
@@ -519,7 +526,7 @@ static void sweep(struct procs *p)
 
 /* ---- the actor ---- */
 
-/* Reports which of the ports are taken. */
+/* Reports which of the ports are in use. */
 static void procs_claim(struct procs *p, const struct effect_claim *e)
 {
     struct report *r = report_new(EVENT_CLAIMED);
@@ -643,7 +650,7 @@ zactor_t *procs_start(struct procs *p)
     return zactor_new(actor, p);
 }
 
-/* ---- instances that exist at the start ---- */
+/* ---- adopting instances at startup ---- */
 
 struct finding {
     struct procs *procs;

@@ -16,26 +16,28 @@
 #include "lib/base/arena.h"
 #include <czmq.h>
 
-#define PROCS_KILL_WAIT_US (5 * KITH_SEC) /* after "kill all", kith-run itself is killed */
-#define PROCS_ADOPT_MS     5000           /* a kith-run that was just starting gets so long */
-#define PROCS_SWEEP_US     (5 * KITH_SEC) /* between two passes of daemon/logs/log_retention.h */
+/* Time that kith-run gets to carry out a SIGKILL, before it is killed itself. */
+#define PROCS_KILL_WAIT_US (5 * KITH_SEC)
+#define PROCS_ADOPT_MS     5000 /* how long adoption waits for a starting kith-run */
+/* Minimum time between passes of daemon/logs/log_retention.h. */
+#define PROCS_SWEEP_US (5 * KITH_SEC)
 
 struct procs_config {
-    const char *data;         /* DATA: run/ and data/ are made in it */
+    const char *data;         /* the data directory (DATA), in which run/ and data/ are created */
     const char *kith_run;     /* path of the program */
-    const char *default_user; /* for services that name none; NULL or empty: the daemon's own */
-    uint64_t open_files;      /* limit that services get; 0: the daemon's own */
-    uint64_t image_bytes;     /* of an image that is fetched, at most; 0: any */
+    const char *default_user; /* for services without a user; NULL or empty: the daemon's */
+    uint64_t open_files;      /* the services' open-file limit; 0: the daemon's own */
+    uint64_t image_bytes;     /* size limit of a fetched image; 0: unlimited */
 };
 
 struct procs;
 
-struct procs *procs_new(const struct procs_config *c); /* copies */
+struct procs *procs_new(const struct procs_config *c); /* copies the config */
 
 /*
- * Looks for instances in DATA/run, for EVENT_START; from now on those that run are watched. What the
- * result points to lies in mem. Waits up to PROCS_ADOPT_MS for one that is just starting. Processes
- * that a killed kith-run left are killed.
+ * procs_find() scans DATA/run for instances, for EVENT_START, and adopts the running ones. The result is allocated in
+ * `mem`. It waits up to PROCS_ADOPT_MS for instances that are still starting, and kills the processes that a dead
+ * kith-run has left behind.
  */
 struct procs_found {
     struct found_instance *items;
@@ -43,9 +45,9 @@ struct procs_found {
 };
 struct procs_found procs_find(struct procs *p, struct arena *mem);
 
-/* The actor, which takes p over. zactor_destroy() ends it and leaves everything running. */
+/* Starts the actor, which takes ownership of `p`. zactor_destroy() stops it and leaves the instances running. */
 zactor_t *procs_start(struct procs *p);
 
-void procs_free(struct procs *p); /* only of one that was never started */
+void procs_free(struct procs *p); /* only if procs_start() was never called */
 
 #endif

@@ -11,7 +11,7 @@
 
 #define LOOK_AGAIN_MS 10
 
-/* Whether its kith-run holds the lock. */
+/* True if a kith-run holds the directory's lock. */
 static bool is_locked(const char *dir)
 {
     int fd = rundir_lock(dir);
@@ -35,8 +35,8 @@ static bool open_runner(struct adopted *a)
            process_open(&a->runner, (pid_t)a->state.runner_pid, a->state.runner_start);
 }
 
-/* The session that a dead kith-run made, or 0. Its number is not given to another process while
- * anybody is left in it; so if there is such a process, and it is another, nobody is left. */
+/* Returns the session id of a dead kith-run, or 0. The kernel does not reuse that pid while the session has members.
+ * So if a different process has the pid, the session is empty. */
 static pid_t session_of(const struct run_state *s)
 {
     if (s->runner_pid == 0 || !same_boot(s))
@@ -57,7 +57,8 @@ static void sweep(const struct adopted *a)
                  killed);
 }
 
-/* It was fetching its image for the former daemon, which alone knew what it says. True: it has ended. */
+/* Kills a kith-run that is still fetching its image, because its reports went to the previous daemon. Returns false
+ * if the instance has already started. */
 static bool end_fetching(struct adopted *a, kith_time until_us)
 {
     if (a->state.pid != 0)

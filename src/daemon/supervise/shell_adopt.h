@@ -5,20 +5,21 @@
 #include "lib/os/procfs.h"
 #include "workload/runtime/rundir.h"
 
-/* One directory that holds an intent. What it points to lies in the arena it was read with. */
+/* An instance found in a run directory. Its pointers lead into the arena passed to shell_adopt(). */
 struct adopted {
     const char *dir;
     struct run_intent intent;
-    struct run_state state; /* zero when it never ran */
+    struct run_state state; /* zero if the instance never ran */
     bool running;
     struct process runner; /* its kith-run, while running; the caller closes it */
 };
 
 /*
- * Looks at DATA/run/NAME. False: that is no instance. Waits until a kith-run that is just starting
- * has written its state, has ended, or until_us has come (then it is killed and counts as ended). Of
- * an instance without its kith-run, all processes that are left are killed. One whose image was being fetched is ended
- * and cleaned: that is no instance any more.
+ * Inspects DATA/run/NAME, and returns false if it holds no instance.
+ *
+ * Waits for a starting kith-run to write its state or exit. At `until_us` it is killed and counts as exited. If
+ * kith-run is gone, the instance's remaining processes are killed. An instance that was still fetching its image is
+ * killed and cleaned up, and the result is false.
  */
 bool shell_adopt(struct adopted *ret, const char *data, const char *name, struct arena *mem,
                  kith_time until_us);

@@ -12,7 +12,7 @@
 
 struct wish {
     struct ulid instance;
-    char **argv; /* in mem */
+    char **argv; /* allocated in `mem` */
     struct arena mem;
     STAILQ_ENTRY(wish) by_age;
 };
@@ -47,7 +47,7 @@ static void end_walker(struct sizes *s)
     pollset_remove(&s->item);
     close(s->fd);
     s->fd = -1;
-    process_signal(&s->walker, SIGKILL, 0); /* it has ended, or is not wanted */
+    process_signal(&s->walker, SIGKILL, 0); /* already exited, or no longer needed */
     process_reap(&s->walker);
     process_close(&s->walker);
 }
@@ -71,7 +71,7 @@ void sizes_free(struct sizes *s)
     mem_free(s);
 }
 
-/* The next one that can be. */
+/* Starts the next measurement, unless one is running. Drops requests whose process cannot be started. */
 static void start(struct sizes *s)
 {
     char *env[] = {NULL};
@@ -81,7 +81,7 @@ static void start(struct sizes *s)
         int null = open("/dev/null", O_RDWR | O_CLOEXEC);
         if (pipe2(answer, O_CLOEXEC) != 0) {
             close(null);
-            return; /* with the next wish */
+            return; /* retried at the next request */
         }
         int rc = launcher_joined(&launched, STAILQ_FIRST(&s->wishes)->argv, env,
                                  (int[]){null, answer[1], null});
@@ -94,7 +94,7 @@ static void start(struct sizes *s)
         }
         s->walker = launched.process;
         s->fd = answer[0];
-        /* The answer comes before the exit, and only an exited process can be reaped. */
+        /* Prefer the pidfd: the output arrives before the exit, and only an exited process can be reaped. */
         pollset_add_fd(s->set, &s->item, s->walker.pidfd >= 0 ? s->walker.pidfd : s->fd,
                        /* tell= */ NULL, /* arg= */ NULL);
     }
@@ -127,14 +127,14 @@ void sizes_turn(struct sizes *s)
     char text[32];
     if (s->fd < 0 || pollset_ready(&s->item) == 0)
         return;
-    ssize_t got = read(s->fd, text, sizeof text - 1); /* it writes once, at its end */
+    ssize_t got = read(s->fd, text, sizeof text - 1); /* the walker writes once, before it exits */
     text[got > 0 ? got : 0] = '\0';
     struct report *r = report_new(EVENT_SIZED);
     r->event.sized = (struct event_sized){.instance = STAILQ_FIRST(&s->wishes)->instance,
                                           .bytes = strtoull(text, NULL, 10)};
     mail_send(s->pipe, r);
-    (void)waitid(P_PID, (id_t)s->walker.pid, &(siginfo_t){0},
-                 WEXITED | WNOWAIT); /* without a pidfd */
+    /* Without a pidfd, the walker may not have exited yet. */
+    (void)waitid(P_PID, (id_t)s->walker.pid, &(siginfo_t){0}, WEXITED | WNOWAIT);
     end_walker(s);
     drop_first(s);
     start(s);

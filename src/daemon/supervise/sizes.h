@@ -12,13 +12,14 @@
 
 struct sizes;
 
-/* The pollset and the pipe that reports go to are borrowed; so is the path of kith-run. */
+/* Borrows `set` and `pipe`, which receives the reports. Copies `kith_run`. */
 struct sizes *sizes_new(struct pollset *set, zsock_t *pipe, const char *kith_run);
 void sizes_free(struct sizes *s);
 
-/* `folders`: NULL behind the last. Asked again before the answer, it is measured once. */
+/* Queues a measurement of the NULL-terminated `dirs`. Does nothing if the instance already has one queued or
+ * running. */
 void sizes_ask(struct sizes *s, const struct ulid *instance, const char *const *folders);
-/* To be called whenever something was ready. */
+/* Reports a finished measurement and starts the next. Call it after each pollset_wait(). */
 void sizes_turn(struct sizes *s);
 
 #endif

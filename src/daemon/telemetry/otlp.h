@@ -19,8 +19,9 @@
 #define OTLP_RESOURCE_ATTRIBUTES 1
 #define OTLP_ITEM                2
 #define OTLP_REQUEST_BYTES                                                                         \
-    (1u << 20) /* a request ends after so many; receivers commonly accept 4 MiB */
+    (1u << 20) /* size at which a request is closed; receivers commonly accept 4 MiB */
 
+/* The protobuf_begin() offsets of two open, nested messages. */
 struct otlp_group {
     size_t whole, part;
 };

@@ -55,7 +55,7 @@ static const char *unit_of(const struct metric_family *f)
                                                : "";
 }
 
-/* The points of the first family, until `out` has `end` bytes. */
+/* Writes points of the first family until `out` has `end` bytes. Returns the number of points written. */
 static uint64_t write_family(struct buf *out, struct otlp_metrics *left, size_t end)
 {
     static const uint32_t fields[] = {[METRIC_GAUGE] = FAMILY_GAUGE,

@@ -7,10 +7,10 @@
 #include "daemon/telemetry/otlp.h"
 #include "formats/view/metric_families.h"
 
-struct otlp_metrics { /* what is left to encode */
+struct otlp_metrics { /* a cursor over the points that remain to be encoded */
     const struct metric_family *families;
     size_t families_n;
-    size_t point; /* of the first family */
+    size_t point; /* index of the next point in families[0] */
     kith_time wall_us;
 };
 

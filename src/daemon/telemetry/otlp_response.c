@@ -14,7 +14,7 @@ static bool has_type(const struct http_response *r, const char *type)
     return strncasecmp(r->content_type, type, strlen(type)) == 0;
 }
 
-/* Receivers quote a token without its scheme, so only the last word of a value is looked for. */
+/* Receivers quote a token without its scheme, so this searches only for the last word of each secret. */
 static bool quotes_secret(struct bytes text, const struct effect_telemetry *config)
 {
     for (uint32_t i = 0; i < config->secrets_n && text.len > 0; i++) {

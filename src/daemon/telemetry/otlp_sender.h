@@ -2,7 +2,8 @@
 #define KITH_DAEMON_OTLP_SENDER_H
 /*
  * Sends the requests of one task (task.h) to its OTLP/HTTP endpoint, in protobuf, one at a time. It records each
- * outcome in the state of the task's sink. The caller counts what it then gives up, with telemetry_dropped().
+ * outcome in the state of the task's sink. A caller that gives up on a request counts its items with
+ * telemetry_dropped().
  */
 #include "daemon/telemetry/otlp_response.h"
 #include "daemon/telemetry/task.h"
@@ -10,18 +11,19 @@
 #define OTLP_TIMEOUT (10 * KITH_SEC)
 #define OTLP_FLUSH   (300 * KITH_MS)
 #define OTLP_BACKOFF_MIN                                                                           \
-    (500 * KITH_MS) /* doubles with each failure; up to half of it is taken off at random */
+    (500 * KITH_MS) /* doubles with each failure; jitter subtracts up to half */
 #define OTLP_BACKOFF_MAX (15 * KITH_SEC)
 
 struct otlp_sender;
 
-struct otlp_sender *otlp_sender_new(struct telemetry_task *task); /* borrowed */
+struct otlp_sender *otlp_sender_new(struct telemetry_task *task); /* borrows `task` */
 void otlp_sender_free(struct otlp_sender *s);
 
-/* One attempt with `items` records, points or spans. It blocks for at most OTLP_TIMEOUT, and returns at once when the
- * task is to stop. With OTLP_RETRY, `retry_us` is the longer of the backoff and the receiver's Retry-After. */
+/* Makes one attempt to send `items` records, points or spans. Blocks for at most OTLP_TIMEOUT, and returns
+ * immediately when the task is asked to stop. With OTLP_RETRY, `retry_us` is the longer of the backoff and the
+ * receiver's Retry-After. */
 struct otlp_outcome otlp_sender_post(struct otlp_sender *s, struct bytes body, uint64_t items);
-/* The last attempt of a task that is to stop. It blocks for at most OTLP_FLUSH. */
+/* Makes the last attempt of a stopping task. Blocks for at most OTLP_FLUSH. */
 struct otlp_outcome otlp_sender_flush(struct otlp_sender *s, struct bytes body, uint64_t items);
 
 #endif

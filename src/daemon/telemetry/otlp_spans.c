@@ -17,7 +17,7 @@ enum {
 enum { KIND_SERVER = 2, KIND_CLIENT = 3 };
 enum { STATUS_CODE = 3, STATUS_CODE_ERROR = 2 };
 
-/* NULL: the conventions do not know it, and it must not become a name. */
+/* Returns NULL for a method that the semantic conventions do not list, which must not appear in a span name. */
 static const char *known_method(struct bytes method)
 {
     static const char *const methods[] = {"GET",     "POST",  "PUT",   "DELETE", "HEAD",
@@ -28,7 +28,7 @@ static const char *known_method(struct bytes method)
     return NULL;
 }
 
-/* By the first letter of HAProxy's termination state. NULL: the exchange was complete, or the client has left. */
+/* Derives error.type from HAProxy's termination state. Returns NULL unless the server side timed out or aborted. */
 static const char *transport_error(struct bytes state)
 {
     uint8_t who = state.data[0], when = state.len > 1 ? state.data[1] : '-';

@@ -57,7 +57,7 @@ void metrics_task_run(struct telemetry_task *task)
 struct span_export {
     struct telemetry_task *task;
     struct otlp_sender *sender;
-    bool gave_up; /* an attempt has failed while the task is to stop */
+    bool gave_up; /* an attempt failed while the task was stopping */
 };
 
 static bool deliver_spans(struct span_export *e, struct bytes body, uint64_t spans)

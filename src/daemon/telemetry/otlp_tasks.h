@@ -6,8 +6,8 @@
 /* ---- metrics ---- */
 
 /*
- * Pushes the reports of EFFECT_PUSH_METRICS. A request is repeated until a newer report waits; then its points count as
- * dropped. Counters are cumulative, so the receiver has a gap, but no wrong total.
+ * Pushes the reports of EFFECT_PUSH_METRICS. A request is retried until a newer report is queued; then its points count
+ * as dropped. Counters are cumulative, so the receiver has a gap, but no wrong total.
  */
 
 void metrics_task_run(struct telemetry_task *task);
@@ -15,11 +15,11 @@ void metrics_task_run(struct telemetry_task *task);
 /* ---- traces ---- */
 
 /*
- * Exports the spans of the mesh. A request is repeated until the receiver accepts or rejects it; meanwhile new spans
- * wait in the bounded queue of telemetry.h. A task that is to stop makes one short attempt with what it has left.
+ * Exports the spans of the mesh. A request is retried until the receiver accepts or rejects it; meanwhile new spans
+ * wait in the bounded queue of telemetry.h. A stopping task makes one short attempt to send its remaining spans.
  */
 
-#define TRACES_TASK_BATCH_US (1 * KITH_SEC) /* the longest that a span waits for others */
+#define TRACES_TASK_BATCH_US (1 * KITH_SEC) /* the longest that a span waits for its batch */
 
 void traces_task_run(struct telemetry_task *task);
 

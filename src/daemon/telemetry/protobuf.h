@@ -15,7 +15,7 @@ void protobuf_bytes(struct buf *out, uint32_t field, struct bytes value);
 /* Receivers reject a whole request for one string that is not UTF-8, so each invalid byte becomes U+FFFD. */
 void protobuf_string(struct buf *out, uint32_t field, struct bytes value);
 
-/* A nested message or a packed field is what is appended between these two calls. They nest like brackets. */
+/* Bytes appended between these two calls form a nested message or a packed field. The calls nest like brackets. */
 size_t protobuf_begin(struct buf *out, uint32_t field);
 void protobuf_end(struct buf *out, size_t begin);
 /* Items of a packed field. */
@@ -24,7 +24,7 @@ void protobuf_packed_double(struct buf *out, double value);
 
 struct protobuf_field {
     uint64_t number;    /* the value of a varint */
-    struct bytes bytes; /* that of a string or a nested message; borrowed from the input */
+    struct bytes bytes; /* the value of a string or nested message; points into the input */
 };
 
 /* The last field of this number. Zeroed if there is none before the end of the message, or before a malformed part. */

@@ -26,20 +26,20 @@ static void (*const task_functions[TELEMETRY_SINKS])(struct telemetry_task *task
 };
 
 struct sink {
-    struct telemetry_task task; /* first, so that a task leads to its sink */
+    struct telemetry_task task; /* must be first: sink_of() casts a task to its sink */
     struct telemetry *all;
     struct job *config; /* the task's own copy; NULL: there is no thread */
     pthread_t thread;
 
     /* Under the lock: */
     bool stopping;
-    int input_fd; /* wakes the task; -1: there is none */
+    int input_fd; /* eventfd that wakes the task; -1: no task */
     struct buf input;
     uint64_t input_items;
-    struct export_status status; /* but its error: */
+    struct export_status status; /* its error text is stored in `error` */
     char error[EXPORT_STATUS_ERROR_MAX + 1];
-    kith_time log_us; /* no error is logged before */
-    bool logged;      /* the present failure was */
+    kith_time log_us; /* earliest time for logging another error */
+    bool logged;      /* the current failure has been logged */
 };
 
 struct telemetry {
@@ -49,7 +49,7 @@ struct telemetry {
     pthread_mutex_t lock;
     uint32_t wanted; /* TELEMETRY_SINK_BIT()s */
     uint32_t sample_ppm;
-    bool changed; /* since the last look */
+    bool changed; /* since the last telemetry_poll() */
 };
 
 static struct sink *sink_of(struct telemetry_task *task)
@@ -64,7 +64,8 @@ static bool is_wanted(const struct sink *s)
 
 /* ---- the state of a sink ---- */
 
-/* Returns whether the error is to be logged. The caller holds the lock, and logs after releasing it. */
+/* Records the error, and returns whether the rate limit allows logging it. The caller holds the lock, and logs after
+ * releasing it. */
 static bool set_error(struct sink *s, const char *why)
 {
     struct arena mem = {0};
@@ -111,7 +112,7 @@ void telemetry_dropped(struct telemetry_task *task, uint64_t items, const char *
 {
     struct sink *s = sink_of(task);
     pthread_mutex_lock(&s->all->lock);
-    /* The error of a failing sink is the cause of its losses, and more useful. */
+    /* Keep a failing sink's error: it is the cause of the loss, and so more useful. */
     bool logs = why != NULL && s->status.failing_ms == 0 && set_error(s, why);
     s->status.dropped += items;
     s->all->changed = true;
@@ -144,7 +145,8 @@ uint64_t telemetry_take_input(struct telemetry_task *task, struct buf *ret, kith
     buf_deinit(ret);
     pthread_mutex_lock(&s->all->lock);
     (void)eventfd_read(s->input_fd, &count);
-    uint64_t items = s->stopping ? 0 : s->input_items; /* else it is for the next task */
+    /* A stopping task leaves the input to its successor. */
+    uint64_t items = s->stopping ? 0 : s->input_items;
     if (items > 0) {
         *ret = s->input;
         s->input = (struct buf){0};
@@ -245,7 +247,7 @@ static void release_task(struct sink *s)
     free_config(&s->config);
 }
 
-/* After a failure the next look tries again. */
+/* After a failure, the next telemetry_poll() retries. */
 static void start_task(struct sink *s)
 {
     char why[128];
@@ -275,7 +277,8 @@ static void replace_tasks(struct telemetry *t)
     }
 }
 
-/* What was known of the previous receiver says nothing of the next. The counts go on. The caller holds the lock. */
+/* Asks the task to stop, and resets the sink's health, which does not apply to the next receiver. The counters are
+ * kept. The caller holds the lock. */
 static void stop_task(struct sink *s)
 {
     s->stopping = s->config != NULL;

@@ -12,25 +12,26 @@
 
 #define TELEMETRY_LOG_US (5 * KITH_MIN)
 #define TELEMETRY_SPANS_BYTES                                                                      \
-    (4u << 20) /* of spans that wait; further ones are dropped and counted */
-#define TELEMETRY_BATCH_BYTES (128u << 10) /* so many wake their thread */
+    (4u << 20) /* limit of queued spans; further ones are dropped and counted */
+#define TELEMETRY_BATCH_BYTES (128u << 10) /* this many bytes of queued spans wake the task */
 
 struct telemetry;
 
-struct telemetry *telemetry_new(const char *data); /* borrowed */
+struct telemetry *telemetry_new(const char *data); /* borrows `data` */
 void telemetry_free(struct telemetry *t);
 
-/* EFFECT_TELEMETRY or EFFECT_PUSH_METRICS. A report that still waits is replaced by the newer one. */
+/* Handles EFFECT_TELEMETRY or EFFECT_PUSH_METRICS. A newer report replaces one that is still queued. */
 void telemetry_give(struct telemetry *t, const struct effect *e);
 
-/* About once a second: replaces the tasks that have stopped. True: the state has changed, and *ret has it, in mem. */
+/* Replaces the tasks that have stopped; call it about once a second. Returns true if the status has changed, and
+ * then fills *ret, allocated in `mem`. */
 bool telemetry_look(struct telemetry *t, struct telemetry_status *ret, struct arena *mem);
 
 /* ---- from any thread ---- */
 
-/* False: tracing is off. */
+/* Gets the sampling rate in parts per million. Returns false if tracing is off. */
 bool telemetry_sampling(struct telemetry *t, uint32_t *ret_ppm);
-/* HAProxy's log line of a sampled request (core/mesh/requests.h), without its newline. */
+/* Queues HAProxy's log line for a sampled request (core/mesh/requests.h). `line` has no newline. */
 void telemetry_give_span(struct telemetry *t, struct bytes line);
 
 #endif

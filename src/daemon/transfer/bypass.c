@@ -13,7 +13,7 @@ static void *open_end(void *context)
 
     assert(socket);
     sockets_set(socket, ZMQ_LINGER, 0);
-    sockets_set(socket, ZMQ_SNDHWM, 0); /* bounded by the streams' room */
+    sockets_set(socket, ZMQ_SNDHWM, 0); /* bounded by the streams' windows */
     sockets_set(socket, ZMQ_RCVHWM, 0);
     return socket;
 }
@@ -52,7 +52,7 @@ void bypass_open(struct bypass *b, void *context, struct pollset *set)
     b->socket = open_end(context);
     int r = zmq_bind(b->socket, BYPASS_ENDPOINT);
 
-    assert(r == 0); /* one peer, one context */
+    assert(r == 0); /* each context has only one peer */
     pollset_add(set, &b->item, b->socket, /* tell= */ NULL, /* arg= */ NULL);
 }
 

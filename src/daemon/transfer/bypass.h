@@ -14,42 +14,45 @@
 #include "daemon/pollset.h"
 #include "daemon/transfer/stream_set.h"
 
-#define BYPASS_ENDPOINT   "inproc://streams"
-#define BYPASS_ROUTES_MAX (2 * STREAMS_MAX) /* those that are one too many hear so over theirs */
-#define BYPASS_BUDGET     64 /* frames taken from the streams' thread in one turn of the peer's */
+#define BYPASS_ENDPOINT "inproc://streams"
+/* Streams above the limit need a route for their rejection. */
+#define BYPASS_ROUTES_MAX (2 * STREAMS_MAX)
+#define BYPASS_BUDGET     64 /* frames that the peer's thread forwards per loop iteration */
 
 struct bypass_route {
     uint64_t number;
-    struct key32 key; /* zero: without keys */
+    struct key32 key; /* the sender's key; zero if keys are not in use */
 };
 
-struct bypass { /* the peer's end; a zeroed one is closed */
+struct bypass { /* the peer thread's end; closed when zeroed */
     void *socket;
     struct pollset_item item;
     struct bypass_route routes[BYPASS_ROUTES_MAX];
     size_t count;
 };
 
-void bypass_open(struct bypass *b, void *context, struct pollset *set); /* fine when it is open */
-void bypass_close(struct bypass *b);                                    /* fine when it is closed */
+void bypass_open(struct bypass *b, void *context, struct pollset *set); /* idempotent */
+void bypass_close(struct bypass *b);                                    /* idempotent */
 
-/* False: there are too many. */
+/* Enables the bypass for a route. Returns false if there are too many routes. */
 bool bypass_let(struct bypass *b, uint64_t route, const struct key32 *key);
 
-/* Whether this message is a stream's: then it is taken over, and *msg is empty. */
 static inline bool bypass_is_used(const struct bypass *b)
 {
     return b->count > 0;
 }
+/* If the message belongs to a stream, passes it to the streams' thread, which empties *msg, and returns true. */
 bool bypass_take(struct bypass *b, uint64_t route, const struct key32 *key, zmq_msg_t *msg);
 
-/* The next frame that is to go out by a route. */
+/* Gets the next outgoing frame and its route. Returns false if there is none. */
 bool bypass_next(struct bypass *b, uint64_t *ret_route, zmq_msg_t *ret);
-void bypass_lost(struct bypass *b, uint64_t route); /* it did not */
+/* Reports that an outgoing frame could not be sent. */
+void bypass_lost(struct bypass *b, uint64_t route);
 
-/* The streams' end: one socket, for both ways. */
+/* The end in the streams' thread: one socket for both directions. */
 void *bypass_connect(void *context);
-bool bypass_send(void *socket, uint64_t route, struct bytes frame); /* empty: it is over */
+/* An empty frame closes the route. */
+bool bypass_send(void *socket, uint64_t route, struct bytes frame);
 bool bypass_receive(void *socket, uint64_t *ret_route, zmq_msg_t *ret);
 
 #endif

@@ -27,7 +27,7 @@ bool flow_is_news(const struct flow *f)
     return flow_room(f) - f->told >= FLOW_TELL;
 }
 
-/* By then the line is free but for half a portion: a timer that is a little late wastes nothing. */
+/* Half a burst before the data has drained, so that a slightly late timer wastes no bandwidth. */
 kith_time pace_next(const struct pace *p, kith_time now_us)
 {
     kith_time at_us = p->free_us - FLOW_PORTION_US / 2;
@@ -35,7 +35,7 @@ kith_time pace_next(const struct pace *p, kith_time now_us)
     return p->per_s == 0 || at_us < now_us ? now_us : at_us;
 }
 
-/* From when on the line counts as free: not before now, but for a wake that came late. */
+/* Returns the time from which the sending budget accrues. It is in the past only after a late wakeup. */
 static kith_time free_from(const struct pace *p, kith_time now_us)
 {
     if (p->free_us >= now_us - FLOW_LATE_US)

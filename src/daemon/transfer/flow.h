@@ -17,38 +17,40 @@
 #include <stdint.h>
 
 #define FLOW_ROOM       (4u << 20)
-#define FLOW_TELL       (FLOW_ROOM / 4) /* so much more room is worth a message */
-#define FLOW_PORTION_US (10 * KITH_MS)  /* what goes out at once, at a rate */
-/* A sender that was woken late, since its host has much to do, makes up for so much of it: a portion for each wake
- * would be a tenth of the rate. One that sent nothing for longer than FLOW_QUIET_US had nothing to send. */
+#define FLOW_TELL       (FLOW_ROOM / 4) /* window growth that triggers an update */
+#define FLOW_PORTION_US (10 * KITH_MS)  /* a rate-limited burst holds the data for this long */
+/* A sender that wakes late on a busy host may catch up on at most FLOW_CATCH_UP_US. With only one burst per wakeup,
+ * it could drop to a tenth of its rate. After a gap longer than FLOW_IDLE_US it counts as idle, and does not catch
+ * up. */
 #define FLOW_LATE_US  (40 * KITH_MS)
 #define FLOW_QUIET_US (1 * KITH_SEC)
 
-struct flow {                /* a zeroed one has begun, with room for nothing */
-    uint64_t sent, may_send; /* bytes; up to here the other side has room */
-    uint64_t got, taken;     /* bytes that came; of these, the user's now */
-    uint64_t told;           /* up to here the other side was told that there is room */
+struct flow {                /* zeroed at the start, with both windows closed */
+    uint64_t sent, may_send; /* bytes sent; the end of the remote side's window */
+    uint64_t got, taken;     /* bytes received; bytes passed on to the user */
+    uint64_t told;           /* the window end that was last sent to the remote side */
 };
 
 size_t flow_may_send(const struct flow *f, size_t want);
 
-/* `len` bytes came, which the other side calls those from `offset` on. 0; FLOW_LOST: others were lost before;
- * FLOW_OVER: there was no room for them. */
+/* flow_receive() accounts for `len` bytes received at `offset`. It returns 0, FLOW_LOST if the offset is not the
+ * expected one, or FLOW_OVERRUN if the bytes exceed the advertised window. */
 enum { FLOW_LOST = 1, FLOW_OVER = 2 };
 int flow_got(struct flow *f, uint64_t offset, size_t len);
 
-/* Up to where there is room now; to be told when it is worth it, or as a sign of life. */
+/* Returns the end of the receive window. It is advertised when flow_needs_update() is true, and as a keepalive. */
 uint64_t flow_room(const struct flow *f);
 bool flow_is_news(const struct flow *f);
 
 struct pace {
-    uint64_t per_s;    /* bytes; 0: no limit */
-    kith_time free_us; /* by then all that went out has gone, at this rate */
+    uint64_t per_s;    /* bytes per second; 0: no limit */
+    kith_time free_us; /* when all data sent so far will have drained at this rate */
 };
 
-/* How much of `want` may go out now. */
+/* Returns how many of `want` bytes may be sent now. */
 size_t pace_may(const struct pace *p, size_t want, kith_time now_us);
 void pace_sent(struct pace *p, size_t len, kith_time now_us);
-kith_time pace_next(const struct pace *p, kith_time now_us); /* when to ask again; now_us: now */
+/* Returns the earliest time for the next send, at least `now_us`. */
+kith_time pace_next(const struct pace *p, kith_time now_us);
 
 #endif

@@ -20,7 +20,7 @@ struct helper_task {
     const char *too_large;
     struct program program;
     int file;
-    void (*done)(void *arg, const struct event_data_moved *e); /* NULL: that of `all` */
+    void (*done)(void *arg, const struct event_data_moved *e); /* NULL: use all->done */
     void *arg;
 };
 
@@ -47,7 +47,7 @@ static void on_ended(void *arg, int status, const char *why)
         e.why = bytes_str(task->too_large);
     else
         e.result = buf_bytes(&result);
-    if (status != 0 && !e.why.len) /* no reason would mean success */
+    if (status != 0 && !e.why.len) /* an empty reason would mean success */
         e.why = bytes_str(why);
     if (task->done)
         task->done(task->arg, &e);

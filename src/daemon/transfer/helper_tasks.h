@@ -1,6 +1,7 @@
 #ifndef KITH_DAEMON_HELPER_TASKS_H
 #define KITH_DAEMON_HELPER_TASKS_H
-/* Runs kith-image and kith-backup. Each gets its order in a memory file, and replaces it with its result. */
+/* Runs kith-image and kith-backup. Each gets its order (the encoded request) in a memfd, and replaces it with its
+ * result. */
 #include "core/wire/event.h"
 #include "daemon/transfer/program.h"
 
@@ -8,7 +9,7 @@
 
 LIST_HEAD(helper_task_list, helper_task);
 
-struct helper_tasks { /* the caller fills in all but `running`; what it points to is borrowed */
+struct helper_tasks { /* The caller sets all fields except `running`. The pointers are borrowed. */
     struct pollset *set;
     void (*done)(void *arg, const struct event_data_moved *e);
     void *arg;
@@ -32,15 +33,15 @@ struct helper_ends { /* the standard output and input of a task; the caller clos
 
 /* done() is called once, possibly from here. */
 void helper_tasks_start(struct helper_tasks *all, const struct helper_plan *plan);
-/* The same for a task that is joined to a stream. NULL: it has not started, for the reason appended to *why, and done()
- * is not called. */
+/* Like helper_tasks_start(), but returns the task's stdout and stdin in *ret, for a stream. If the task cannot
+ * start, returns NULL with the reason appended to *why, and does not call done(). */
 struct helper_task *helper_tasks_join(struct helper_tasks *all, const struct helper_plan *plan,
                                       struct helper_ends *ret, struct buf *why);
-/* Kills a task that has not ended. No done() is called. */
+/* Kills and frees a task, without calling done(). */
 void helper_tasks_kill(struct helper_task *task);
-/* Kills the task with this name, if there is one. It is not answered. */
+/* Kills the task with this name, if any. No result is reported; a task's own done() is called with NULL. */
 void helper_tasks_cancel(struct helper_tasks *all, struct bytes name);
-/* The same for all. */
+/* Cancels all tasks. */
 void helper_tasks_deinit(struct helper_tasks *all);
 
 #endif

@@ -20,7 +20,7 @@ struct caller {
     struct image_relay *relay;
     int fd;
     struct pollset_item item;
-    struct stream *stream; /* NULL: it has not said yet what it wants */
+    struct stream *stream; /* NULL until the request arrives */
 };
 
 LIST_HEAD(caller_list, caller);
@@ -86,7 +86,7 @@ static void on_caller(void *arg)
     char request[RSH_CALL_MAX + 1];
     int fds[2];
 
-    if (c->stream) { /* it says nothing after its request, so it has hung up */
+    if (c->stream) { /* a caller sends nothing after its request, so it has disconnected */
         stream_cut(c->stream, "the image is no longer wanted");
         return;
     }
@@ -125,7 +125,7 @@ static void on_connection(void *arg)
     pollset_add_fd(r->config->set, &c->item, fd, on_caller, c);
 }
 
-/* Through the directory's descriptor, because the path of a socket is short. Returns it, or -1 with errno. */
+/* Binds through the directory's descriptor, because sun_path is short. Returns the socket, or -1 with errno set. */
 static int listen_in(int dir)
 {
     struct sockaddr_un at = {.sun_family = AF_UNIX};
@@ -157,7 +157,7 @@ int image_relay_listen(struct image_relay *r, const struct ulid *cluster, struct
 
     r->cluster = *cluster;
     if (mkdir(store, 0711) == 0)
-        (void)chmod(store, 0711); /* the umask is the daemon's */
+        (void)chmod(store, 0711); /* regardless of the umask */
     int dir = open(store, O_PATH | O_DIRECTORY | O_CLOEXEC);
 
     /* An operator may have deleted the store. */

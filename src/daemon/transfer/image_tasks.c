@@ -31,7 +31,7 @@ static void list_present(struct buf *out, const char *store, struct arena *mem)
     image_inventory_encode(out, &inventory);
 }
 
-/* It is not synced, which would stall this thread's streams: a daemon that starts writes it again. */
+/* The catalog is not synced, because that would stall this thread's streams. The daemon rewrites it at every start. */
 static void store_catalog(const char *store, struct bytes encoded, struct buf *result,
                           struct buf *why)
 {

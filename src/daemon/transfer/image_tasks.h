@@ -5,10 +5,10 @@
 #include "daemon/transfer/helper_tasks.h"
 #include "daemon/transfer/image_relay.h"
 
-struct image_tasks { /* what it points to is borrowed */
+struct image_tasks { /* the pointers are borrowed */
     const struct image_relay_config *config;
     struct image_relay *relay;
-    struct helper_tasks *helpers; /* their done() gets every answer */
+    struct helper_tasks *helpers; /* its done() receives every result */
 };
 
 void image_tasks_effect(struct image_tasks *all, const struct effect_images *e);

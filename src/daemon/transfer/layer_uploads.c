@@ -13,7 +13,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-/* Beyond the reserve that the host needs itself. */
+/* Returns the free disk space minus the host's reserve. */
 static uint64_t available_bytes(int fd)
 {
     struct statvfs disk;
@@ -48,7 +48,7 @@ static uint64_t append(int fd, const struct put_layer *part, struct buf *why)
     }
     if (held != part->offset || !part->data.len)
         return held;
-    errno = ENOSPC; /* what a short write means */
+    errno = ENOSPC; /* the error to report for a short write */
     if (pwrite(fd, part->data.data, part->data.len, (off_t)held) != (ssize_t)part->data.len)
         buf_printf(why, "cannot store a layer: %s", strerror(errno));
     return held + part->data.len;

@@ -19,7 +19,7 @@ struct lender {
 
 struct loan {
     struct program program;
-    struct stream *stream; /* NULL: it has ended */
+    struct stream *stream;
 };
 
 struct lender *lender_new(struct pollset *set, const char *data)
@@ -35,7 +35,7 @@ void lender_free(struct lender *l)
     mem_free(l);
 }
 
-/* The stream goes on until all that rsync wrote is out; then on_stream_ended() is called. */
+/* The stream stays open until all of rsync's output is sent. Then on_stream_ended() is called. */
 static void on_program_ended(void *arg, int status, const char *why)
 {
     struct loan *loan = arg;
@@ -52,7 +52,7 @@ static void on_stream_ended(void *arg, const struct stream_result *result)
     mem_free(loan);
 }
 
-/* Letters alone: they become a part of rsync's command line. */
+/* Accepts only letters, because rsync's capability flags become part of its command line. */
 static bool are_abilities(struct bytes b)
 {
     for (size_t i = 0; i < b.len; i++) {
@@ -85,7 +85,7 @@ static int start(struct loan *loan, struct pollset *set, const char *dir, const 
                  const struct data_wanted *wanted, struct stream_user *ret, struct arena *mem,
                  struct buf *why)
 {
-    /* What rsync itself asks a remote one for when it is called as in move.c. */
+    /* The arguments that the rsync client in move.c would pass to a remote rsync. */
     struct program_plan plan = {
         .uid = st->st_uid,
         .gid = st->st_gid,

@@ -14,7 +14,7 @@ struct lender;
 struct lender *lender_new(struct pollset *set, const char *data); /* borrows both */
 void lender_free(struct lender *l);                               /* after stream_set_free() */
 
-/* As struct stream_purpose wants it; `arg` is the lender. */
+/* The `accept` callback of struct stream_purpose. `arg` is the data_sender. */
 int lender_take(void *arg, struct stream *s, const struct stream_call *call,
                 struct stream_user *ret, struct buf *why);
 

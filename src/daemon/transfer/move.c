@@ -21,10 +21,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define LOOK_US KITH_SEC /* at the disk's room, while something comes */
+#define LOOK_US KITH_SEC /* interval of free-space checks during a copy */
 #define VANISHED                                                                                   \
-    24 /* rsync's exit status: files went while it read, as they do below a service that runs */
-#define PROBE_BY_HOST     2 /* exit status of kith-run probe: CHILD_HOST */
+    24 /* exit status: source files vanished, which is normal under a running service */
+#define PROBE_BY_HOST     2 /* exit status of `kith-run probe` if the host is at fault (CHILD_HOST) */
 #define SHELL_PROGRAM_MAX (64u << 20)
 
 enum state { STATE_WAITS, STATE_COPIES, STATE_PAUSES, STATE_SYNCS, STATE_CLEANS, STATE_PREPARES };
@@ -32,20 +32,20 @@ enum state { STATE_WAITS, STATE_COPIES, STATE_PAUSES, STATE_SYNCS, STATE_CLEANS,
 struct move {
     TAILQ_ENTRY(move) others;
     struct mover *all;
-    struct effect_move_data what; /* its texts are in mem */
+    struct effect_move_data what; /* its strings are allocated in `mem` */
     struct arena mem;
     struct operator_dir folder;
     enum state state;
-    struct program program; /* rsync, sync or rm */
-    int shell_fd; /* to rsync's remote shell, which ends when this is closed; -1: there is none */
+    struct program program; /* rsync, sync, rm, tar or kith-run */
+    int shell_fd; /* Socket to rsync's remote shell, which exits when it is closed. -1: none. */
     struct pollset_item shell_item;
     struct stream *stream;
-    struct buf why;             /* what the stream's end was; empty: well */
-    struct lineage_found found; /* in its place */
-    bool again;                 /* another try may do */
-    bool by_host;               /* as in event_data_moved */
+    struct buf why;             /* the error of the last stream or step; empty: none */
+    struct lineage_found found; /* describes any data that was already at the destination */
+    bool again;                 /* the stream's failure was transient */
+    bool by_host;               /* the failure is this host's fault */
     uint64_t bytes;
-    kith_time got_us; /* when the last byte came, or it began */
+    kith_time got_us; /* when a stream last closed with data received, or the move started */
     kith_time next_us, pause_us;
 };
 
@@ -54,12 +54,12 @@ TAILQ_HEAD(move_list, move);
 struct mover {
     const struct mover_config *config;
     struct move_list list;
-    bool has_shell; /* remote_shell() has made its copy */
+    bool has_shell; /* remote_shell() has copied kith-run */
 };
 
 static void start_next(struct mover *all);
 
-/* ---- its end ---- */
+/* ---- finishing a move ---- */
 
 static void close_shell(struct move *m)
 {
@@ -86,7 +86,7 @@ static void drop(struct move *m)
     mem_free(m);
 }
 
-/* `why` empty: the folder is here. */
+/* Reports the result, frees the move and starts the next one. An empty `why` means success. */
 static void finish(struct move *m, const char *why)
 {
     struct mover *all = m->all;
@@ -102,7 +102,7 @@ static void finish(struct move *m, const char *why)
     start_next(all);
 }
 
-/* ---- what was brought is removed ---- */
+/* ---- removing staged data ---- */
 
 static void on_cleaned(void *arg, int status, const char *why)
 {
@@ -110,7 +110,7 @@ static void on_cleaned(void *arg, int status, const char *why)
     struct buf text = {0};
 
     (void)status, (void)why;
-    rmdir(m->folder.incoming); /* in a folder that is not its owner's */
+    rmdir(m->folder.incoming); /* rm ran as the owner, who cannot write to the parent directory */
     buf_append(&text, m->why.data, m->why.len);
     finish(m, buf_cstr(&text));
     buf_deinit(&text);
@@ -132,7 +132,7 @@ static void clean(struct move *m)
     buf_deinit(&why);
 }
 
-/* ---- after the copying ---- */
+/* ---- after the copy ---- */
 
 static void on_synced(void *arg, int status, const char *why)
 {
@@ -147,7 +147,7 @@ static void on_synced(void *arg, int status, const char *why)
     buf_deinit(&bad);
 }
 
-/* The other host may drop its copy once it is told that this one is here. */
+/* Flushes the staged data to disk, because the other host may delete its copy once the move is reported as complete. */
 static void sync_all(struct move *m)
 {
     struct program_plan plan = {
@@ -170,7 +170,7 @@ static void try_later(struct move *m)
     m->pause_us = kith_time_min(2 * m->pause_us, MOVE_AGAIN_MAX_US);
 }
 
-/* rsync itself only knows that its connection ended. */
+/* True if rsync's error only reports a closed connection. The stream's error then has the cause. */
 static bool blames_the_way(const char *why)
 {
     return strstr(why, "unexpectedly closed") || strstr(why, "Broken pipe") ||
@@ -252,7 +252,7 @@ static void call(struct move *m, const char *argv, size_t len, const int fds[2])
     buf_deinit(&header);
 }
 
-/* It hands its standard input and output over, with what it was called with (src/workload/runner/rsh.h). */
+/* The remote shell passes its stdin, its stdout and its arguments (src/workload/runner/rsh.h). */
 static void on_shell(void *arg)
 {
     struct move *m = arg;
@@ -260,7 +260,7 @@ static void on_shell(void *arg)
     int fds[2];
     size_t len = rsh_call_receive(m->shell_fd, argv, fds);
 
-    pollset_want(&m->shell_item, 0); /* it has no more to say */
+    pollset_want(&m->shell_item, 0); /* the shell sends only one message */
     if (len == 0)
         close_shell(m);
     else
@@ -269,7 +269,7 @@ static void on_shell(void *arg)
 
 /* ---- copying ---- */
 
-/* Ends it when the disk has too little room left. */
+/* If free space is below the reserve, aborts the move and returns true. */
 static bool is_too_much(struct move *m)
 {
     uint64_t left;
@@ -286,8 +286,9 @@ static bool is_too_much(struct move *m)
     return true;
 }
 
-/* rsync runs as the service's user, who may not get to where kith-run lies, below /root for instance. It gets to the
- * data folder, so a copy lies there, made again by each daemon that needs one. NULL: the reason is in *why. */
+/* Returns the path of rsync's remote shell, or NULL with the reason in *why. rsync runs as the service's user, who
+ * may have no access to kith-run, for example below /root. So kith-run is copied into the data directory, once per
+ * run of the daemon. */
 static const char *remote_shell(struct move *m, struct buf *why)
 {
     const struct mover_config *c = m->all->config;
@@ -302,7 +303,7 @@ static const char *remote_shell(struct move *m, struct buf *why)
 
     if (r == 0)
         r = file_write(path, buf_bytes(&program), 0755);
-    if (r == 0 && chmod(path, 0755) != 0) /* the umask is the daemon's */
+    if (r == 0 && chmod(path, 0755) != 0) /* regardless of the umask */
         r = -errno;
     buf_deinit(&program);
     m->all->has_shell = r == 0;
@@ -322,9 +323,9 @@ static int start_rsync(struct move *m, int theirs, struct buf *why)
         .uid = m->folder.uid,
         .gid = m->folder.gid,
         .argv = {"rsync", "-aHAXS", "--inplace", "--delete", "-z",
-                 "--compress-choice=lz4", /* holes travel as zeros */
-                 "--modify-window=-1", /* by the nanosecond: a file may change twice in a second */
-                 "-e", arena_printf(&m->mem, "'%s' rsh", shell)},
+                 "--compress-choice=lz4", /* holes are sent as zeros */
+                 /* Compare nanoseconds: a file may change twice in a second. */
+                 "--modify-window=-1", "-e", arena_printf(&m->mem, "'%s' rsh", shell)},
         .hand_fd = theirs,
         .ended = on_copied,
         .arg = m};
@@ -349,7 +350,7 @@ static void copy(struct move *m)
 
     m->state = STATE_COPIES;
     m->next_us = clock_now_us() + LOOK_US;
-    pool_layout_unlink(m->folder.place); /* it leads to data from before a failover */
+    pool_layout_unlink(m->folder.place); /* such a link points to data from before a failover */
     lineage_reuse(m->folder.place, m->folder.incoming, &m->what.data);
     int bad = staging_dir_make(&m->folder, &why);
 
@@ -413,7 +414,7 @@ static void on_emptied(void *arg, int status, const char *why)
     buf_deinit(&bad);
 }
 
-/* An interrupted attempt is removed first. A volume that is in its place is complete. */
+/* Removes the remains of an interrupted attempt first. A volume that exists at its final path is complete. */
 static void create(struct move *m)
 {
     struct program_plan plan = {
@@ -488,7 +489,7 @@ static void probe(struct move *m)
     buf_deinit(&why);
 }
 
-/* What is removed is not what was brought, but what lies here. */
+/* Retires the data stored on this host, and makes remove_staged() delete that instead of the staging directory. */
 static void take_former(struct move *m)
 {
     struct buf path = {0};
@@ -498,7 +499,7 @@ static void take_former(struct move *m)
     buf_deinit(&path);
 }
 
-/* Whoever owns it removes it: its service may be gone, and with it the name of its user. */
+/* Removal runs as the directory's owner, because the service, and with it the name of its user, may be gone. */
 static void take_owner(struct move *m)
 {
     struct stat st;
@@ -509,7 +510,7 @@ static void take_owner(struct move *m)
     }
 }
 
-/* Services are down, or wait for their start, until these have ended. */
+/* A service is down, or cannot start, until such a move has finished. */
 static bool is_urgent(const struct move *m)
 {
     return m->what.pass == DATA_PASS_LAST || m->what.pass == DATA_PASS_CREATE ||
@@ -546,15 +547,15 @@ static void start(struct move *m)
 
 static void start_next(struct mover *all)
 {
-    struct move *m, *next[2] = {NULL, NULL}; /* by is_urgent() */
+    struct move *m, *next[2] = {NULL, NULL}; /* indexed by is_urgent() */
     int active[2] = {0, 0};
 
     TAILQ_FOREACH(m, &all->list, others)
     {
         bool urgent = is_urgent(m);
 
-        if (m->state == STATE_WAITS &&
-            m->what.pass == DATA_PASS_PROBE) { /* it may take as long as a registry does */
+        /* Probes are exempt from the limits, because they may wait long for an image registry. */
+        if (m->state == STATE_WAITS && m->what.pass == DATA_PASS_PROBE) {
             start(m);
             return;
         }
@@ -568,7 +569,7 @@ static void start_next(struct mover *all)
         start(next[false]);
 }
 
-/* ---- what is asked for ---- */
+/* ---- effects ---- */
 
 static struct move *find(const struct mover *all, const struct effect_move_data *e)
 {
@@ -592,7 +593,7 @@ void mover_effect(struct mover *all, const struct effect_move_data *e)
     struct buf why = {0};
 
     if (m)
-        drop(m); /* the machine has thought of something else */
+        drop(m); /* superseded by the new effect */
     m = mem_alloc(sizeof(*m));
     m->all = all;
     m->shell_fd = -1;
@@ -602,7 +603,7 @@ void mover_effect(struct mover *all, const struct effect_move_data *e)
     m->what.uri = arena_bytes(&m->mem, e->uri);
     m->what.seed = arena_bytes(&m->mem, e->seed);
     m->what.probe = arena_bytes(&m->mem, e->probe);
-    m->what.user = (struct bytes){0}; /* see the folder */
+    m->what.user = (struct bytes){0}; /* resolved into `dir` below */
     TAILQ_INSERT_TAIL(&all->list, m, others);
     const char *user = e->user.len > 0 ? arena_str(&m->mem, e->user) : otherwise ? otherwise : "";
 
@@ -614,7 +615,7 @@ void mover_effect(struct mover *all, const struct effect_move_data *e)
     buf_deinit(&why);
 }
 
-/* ---- time ---- */
+/* ---- timers ---- */
 
 void mover_time(struct mover *all, kith_time now_us)
 {
@@ -629,7 +630,7 @@ void mover_time(struct mover *all, kith_time now_us)
             copy(m);
         else
             (void)is_too_much(m);
-        return; /* it, or others, may be no more; those that are due have the next turn */
+        return; /* moves may have been freed; the next call handles others that are due */
     }
 }
 

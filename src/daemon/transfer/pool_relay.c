@@ -6,13 +6,13 @@
 
 #include <unistd.h>
 
-/* One end of a pass. It lives until both its task and its stream have ended. */
+/* One end of a snapshot transfer. It lives until its task has exited and its stream has closed. */
 struct pass {
     struct helper_tasks *helpers;
-    struct helper_task *task; /* NULL: it has ended */
-    struct stream *stream;    /* likewise */
+    struct helper_task *task; /* NULL once the sending task has exited */
+    struct stream *stream;    /* NULL once closed */
     uint64_t bytes;
-    struct buf why; /* of the stream, unless the task's own end has caused it */
+    struct buf why; /* the stream's error, unless the task's exit caused it */
 };
 
 static void release(struct pass *p)
@@ -21,9 +21,9 @@ static void release(struct pass *p)
     mem_free(p);
 }
 
-/* ---- the home ---- */
+/* ---- sending, on the volume's host ---- */
 
-/* The stream goes on until all that the task wrote is out. */
+/* The stream stays open until all of the task's output is sent. */
 static void on_sent(void *arg, const struct event_data_moved *e)
 {
     struct pass *p = arg;
@@ -81,9 +81,9 @@ int pool_relay_take(void *arg, struct stream *s, const struct stream_call *call,
     return 0;
 }
 
-/* ---- the standby ---- */
+/* ---- receiving, on the standby ---- */
 
-/* The task sees the end of its input, and decides whether all has come. */
+/* The task gets EOF on its input, and decides whether the snapshot is complete. */
 static void on_incoming_ended(void *arg, const struct stream_result *result)
 {
     struct pass *p = arg;

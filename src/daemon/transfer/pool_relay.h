@@ -1,25 +1,26 @@
 #ifndef KITH_DAEMON_POOL_RELAY_H
 #define KITH_DAEMON_POOL_RELAY_H
 /*
- * The purpose "copy": a standby fetches a snapshot from the home of a copy set. Both ends are tasks of kith-backup
- * (workload/storage/pool_transfer.h). A standby names a set and a snapshot, never a path.
+ * Streams with the purpose "copy": a standby fetches a snapshot from the home of a copy set, the host that has the
+ * volume. Both ends are tasks of kith-backup (workload/storage/pool_transfer.h). A standby names a set and a snapshot,
+ * never a path.
  */
 #include "daemon/transfer/helper_tasks.h"
 #include "daemon/transfer/stream_set.h"
 
 #define POOL_RELAY_PURPOSE "copy"
 
-struct pool_relay { /* the caller fills it in; what it points to is borrowed */
+struct pool_relay { /* filled in by the caller; the pointers are borrowed */
     struct helper_tasks *helpers;
     struct stream_set *streams;
     struct helper_plan plan; /* runs kith-backup */
 };
 
-/* As struct stream_purpose wants it; `arg` is the relay. */
+/* The `accept` callback of struct stream_purpose. `arg` is the relay. */
 int pool_relay_take(void *arg, struct stream *s, const struct stream_call *call,
                     struct stream_user *ret, struct buf *why);
 
-/* Starts the task of `plan`, joined to a stream from the home that the effect names. */
+/* Starts the task of `plan`, connected to a stream from the host that the effect names. */
 void pool_relay_receive(struct pool_relay *r, struct helper_plan plan,
                         const struct effect_data_backup *e);
 

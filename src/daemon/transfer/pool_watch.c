@@ -11,7 +11,7 @@
 #define LOOK_MAX     (10 * KITH_SEC)
 #define RETRY        (10 * KITH_SEC)
 #define APPEARS      (1 * KITH_MIN)
-#define BYTES_PER_US 1000 /* it looks again before a writer at 1 GB/s could fill the pool */
+#define BYTES_PER_US 1000 /* measure again before a writer at 1 GB/s could fill the pool */
 
 void pool_watch_begin(struct pool_watch *w, kith_time now_us)
 {
@@ -20,7 +20,7 @@ void pool_watch_begin(struct pool_watch *w, kith_time now_us)
         w->next_us = now_us + LOOK_MIN;
 }
 
-/* The next pass reports why the pool cannot grow. */
+/* A failure only delays the next attempt. The next replication pass reports why the pool cannot grow. */
 static void on_grown(void *arg, const struct event_data_moved *e)
 {
     struct pool_watch *w = arg;

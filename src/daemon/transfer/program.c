@@ -33,7 +33,7 @@ static bool find(const char *name, char path[PATH_SIZE])
     return false;
 }
 
-/* ---- its end ---- */
+/* ---- exit ---- */
 
 static void take_said(struct program *p)
 {
@@ -70,7 +70,7 @@ static const char *reason(const struct program *p, int status, char *text, size_
     const char *said = p->said;
     size_t len = strlen(p->name);
 
-    if (strncmp(said, p->name, len) == 0 && said[len] == ':') /* most say who they are */
+    if (strncmp(said, p->name, len) == 0 && said[len] == ':') /* most programs prefix their name */
         said += len + 1 + strspn(said + len + 1, " ");
     if (said[0] != '\0')
         snprintf(text, size, "%s: %.*s", p->name, (int)strcspn(said, "\n"), said);
@@ -101,8 +101,8 @@ static void on_end(void *arg)
              reason(p, status, text, sizeof(text)));
 }
 
-/* Those that were killed and had not ended at once: one that waits for a disk takes as long as that. Nobody waits for
- * them, but when the next is started or killed they are looked at. */
+/* Killed processes that are not reaped yet. Waiting could block for as long as their disk I/O takes, so they are
+ * polled whenever a program is started or killed. */
 static _Thread_local pid_t killed[KILLED_MAX];
 
 static void reap(pid_t pid)
@@ -126,12 +126,13 @@ void program_stop(struct program *p)
     forget(p);
 }
 
-/* ---- its start ---- */
+/* ---- start ---- */
 
-enum { END_FROM, END_TO, END_SAID, ENDS }; /* pairs: [0] is ours */
+enum { END_FROM, END_TO, END_SAID, ENDS }; /* descriptor pairs; [0] is the parent's */
 
-/* setpriv of util-linux, which every Debian has, becomes the user. The program runs outside of the isolation of a
- * service with its own user id. Another primary group keeps that service from attaching to it with ptrace(). */
+/* Switches the user with util-linux's setpriv, which every Debian has. If the uid is a service's dedicated one, the
+ * program runs outside of that service's isolation. A different primary group then keeps the service from attaching
+ * to it with ptrace(). */
 static void make_argv(const struct program_plan *plan, char *path, char *const setpriv,
                       char (*ids)[32], char **ret)
 {
@@ -205,14 +206,14 @@ static int launch(struct program *p, struct program_plan *plan, char **argv, str
 
         r = start_program(&pid, argv, given);
     }
-    close_ends(pairs, /* theirs */ 1, plan->joined);
+    close_ends(pairs, /* child */ 1, plan->joined);
     if (r == 0 && process_open(&p->process, pid, /* start_time= */ 0) && p->process.pidfd >= 0) {
         plan->from_fd = pairs[END_FROM][0];
         plan->to_fd = pairs[END_TO][0];
         p->said_fd = pairs[END_SAID][0];
         return 0;
     }
-    close_ends(pairs, /* ours */ 0, plan->joined);
+    close_ends(pairs, /* parent */ 0, plan->joined);
     buf_printf(why, "cannot start %s: %s", argv[0], strerror(r ? r : ENOSYS));
     return 1;
 }

@@ -11,7 +11,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-/* What services pass through to their own folders, as kith-run makes it. */
+/* Lets services traverse the parents of their own directories. kith-run uses the same mode. */
 #define PASSAGE 0711
 
 static int find_user(struct operator_dir *f, const char *user, struct buf *why)
@@ -50,7 +50,7 @@ int staging_dir_init(struct operator_dir *ret, const char *data, struct bytes se
     return find_user(ret, user, why);
 }
 
-/* Whatever the umask is. */
+/* Creates a directory with exactly `mode`, regardless of the umask. An existing one is left alone. */
 static int make_one(const char *path, mode_t mode)
 {
     if (mkdir(path, mode) == 0)

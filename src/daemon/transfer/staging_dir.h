@@ -6,22 +6,22 @@
 
 #include <sys/types.h>
 
-struct operator_dir {    /* texts live in the arena it was made with */
+struct operator_dir {    /* the strings are in the arena passed to staging_dir_init() */
     const char *service; /* DATA/data/SERVICE */
-    const char *place;   /* below it: SLOT */
+    const char *place;   /* the final path: DATA/data/SERVICE/SLOT */
     const char *incoming;
     uid_t uid;
     gid_t gid;
 };
 
-/* `user`: name, or empty: the daemon's own. 0, or 1 with the reason in *why. */
+/* `user` is a name, or empty for the daemon's user. Returns 0, or 1 with the reason in *why. */
 int staging_dir_init(struct operator_dir *ret, const char *data, struct bytes service,
                      struct bytes slot, const char *user, struct arena *mem, struct buf *why);
 
-/* Makes `incoming`, if it is not there, and all above it. As above. */
+/* Creates `incoming` and its two parents if needed, and sets its owner. Returns 0, or 1 with the reason in *why. */
 int staging_dir_make(const struct operator_dir *f, struct buf *why);
 
-/* Whether less than one part in `share` of its disk is free, and less than `most` bytes. */
+/* True if the free space is less than both 1 / `divisor` of the disk and `max_bytes`. */
 bool staging_dir_is_tight(const struct operator_dir *f, unsigned share, uint64_t most,
                           uint64_t *ret_free);
 

@@ -10,12 +10,12 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define PORTIONS_AT_ONCE 8          /* frames of one stream before others have their turn */
-#define KEPT_FRONT       (1u << 20) /* bytes that were written and still lie before the others */
+#define PORTIONS_AT_ONCE 8          /* so that one stream does not starve the others */
+#define KEPT_FRONT       (1u << 20) /* written bytes at the front of `pending` that trigger compaction */
 
-/* ---- its end ---- */
+/* ---- closing ---- */
 
-/* Where it is a socket the other end hears that no more comes, whoever else holds it. */
+/* On a socket, shutdown() gives the reader EOF even if another process still holds the descriptor. */
 static void close_to(struct stream *s)
 {
     pollset_remove(&s->to_item);
@@ -76,14 +76,14 @@ static const char *last_words(struct stream *s)
     return s->why.len > 0 ? buf_cstr(&s->why) : NULL;
 }
 
-/* Both directions have ended, or one side has done all it wanted. */
+/* Closes the stream once both directions have ended and all received data is written. */
 static void close_when_done(struct stream *s)
 {
     if (s->came_at == s->came.len && s->heard_end && s->said_end)
         stream_close(s, last_words(s), /* tell= */ false);
 }
 
-/* ---- from its user ---- */
+/* ---- sending ---- */
 
 static void send_data(struct stream *s, const void *data, size_t len, kith_time now_us)
 {
@@ -111,7 +111,7 @@ static void end_from(struct stream *s)
         close_when_done(s);
 }
 
-/* How much may go out now; 0: then s->next_us says when to ask again. */
+/* Returns how many bytes may be sent now. If a rate limit makes that 0, s->next_send_us is the time to retry. */
 static size_t may_send(struct stream *s, kith_time now_us)
 {
     struct pace *all = stream_pace_of_all(s);
@@ -127,7 +127,7 @@ static size_t may_send(struct stream *s, kith_time now_us)
     return may;
 }
 
-/* 0, or 1: there is nothing to be read now, or never more. */
+/* Reads one chunk from the user and sends it. Returns 0, or 1 if the read would block or the input has ended. */
 static int pass_on(struct stream *s, size_t may, kith_time now_us)
 {
     uint8_t chunk[STREAM_DATA_DATA_MAX];
@@ -167,7 +167,7 @@ void stream_finish(struct stream *s, const char *why)
         end_from(s);
 }
 
-/* ---- to its user ---- */
+/* ---- receiving ---- */
 
 void stream_tell_room(struct stream *s, kith_time now_us)
 {
@@ -181,7 +181,7 @@ void stream_tell_room(struct stream *s, kith_time now_us)
     s->said_us = now_us;
 }
 
-/* How much of it was taken. */
+/* Writes to to_fd without blocking. Returns the number of bytes written. */
 static size_t give(struct stream *s, struct bytes b)
 {
     size_t given = 0;
@@ -268,7 +268,7 @@ static void take_end(struct stream *s, const struct stream_end *e)
         return;
     }
     s->heard_end = true;
-    if (!e->half) { /* nobody there takes anything any more */
+    if (!e->half) { /* the remote side has stopped reading too */
         s->said_end = true;
         close_from(s);
     }
@@ -327,7 +327,7 @@ void stream_take(struct stream *s, const struct frame *frame, kith_time now_us)
         stream_close(s, "the other side sent data for an unknown stream", /* tell= */ true);
 }
 
-/* ---- begin ---- */
+/* ---- setup ---- */
 
 static void on_readable(void *arg)
 {
@@ -348,6 +348,6 @@ void stream_begin(struct stream *s, const struct stream_user *user)
     unblock(user->to_fd);
     pollset_add_fd(set, &s->from_item, user->from_fd, on_readable, s);
     pollset_add_fd(set, &s->to_item, user->to_fd, on_writable, s);
-    pollset_want(&s->from_item, 0); /* there is no room yet */
+    pollset_want(&s->from_item, 0); /* stream_pump() enables reading once the window is open */
     pollset_want(&s->to_item, 0);
 }

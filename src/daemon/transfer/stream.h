@@ -15,53 +15,52 @@ struct stream {
     struct stream_set *all;
     TAILQ_ENTRY(stream) others;
     struct ulid node;
-    struct envelope envelope; /* of what it sends */
+    struct envelope envelope; /* for outgoing frames */
 
-    /* Its way: a route of the peer's ROUTER, or a connection of its own. */
+    /* The transport: a route of the peer's ROUTER if the stream was accepted, otherwise its own connection. */
     uint64_t route;
     struct dial dial;
-    struct buf call; /* stream_open, until the connection takes it */
+    struct buf call; /* the stream_open frame, until the connection accepts it */
 
     struct flow flow;
-    struct pace pace; /* its own, beside that of all */
+    struct pace pace; /* this stream's rate limit, in addition to the set's */
     bool answered;
-    bool said_end, heard_end; /* of one direction each: no more bytes come */
-    bool finishing;           /* its user here has done all */
-    struct buf
-        why;    /* what the user here or there had to say to its end; with a NUL; empty: nothing */
-    bool again; /* its end is the way's fault */
-    bool over;  /* it has ended, and is freed soon */
+    bool said_end, heard_end; /* the outgoing or the incoming direction has ended */
+    bool finishing;           /* stream_finish() was called */
+    struct buf why;           /* the local or remote user's error; empty: none */
+    bool again;               /* the failure is transient, such as a lost connection */
+    bool over;                /* freed by the next stream_set_tick() */
 
     struct stream_user user;
     struct pollset_item from_item, to_item;
-    struct buf came; /* that to_fd has not taken yet, */
-    size_t came_at;  /* from here on */
+    struct buf came; /* received bytes that wait for to_fd */
+    size_t came_at;  /* offset of the first unwritten byte */
     kith_time opened_us, heard_us, said_us;
-    kith_time next_us; /* when its pace lets it go on; KITH_NEVER: it waits for something else */
+    kith_time next_us; /* when the rate limit allows sending again; KITH_NEVER: not throttled */
 };
 
 TAILQ_HEAD(stream_list, stream);
 
-/* Takes the user's descriptors over. */
+/* Takes ownership of the user's descriptors. */
 void stream_begin(struct stream *s, const struct stream_user *user);
 
-/* Reads from its user and sends, as much as room and pace allow now. */
+/* Reads from the user and sends as much as the window and the rate limits allow. */
 void stream_pump(struct stream *s, kith_time now_us);
 
-/* A frame came for it. */
 void stream_take(struct stream *s, const struct frame *frame, kith_time now_us);
 
-/* Tells the other side how much room there is. */
+/* Advertises the receive window to the remote side. */
 void stream_tell_room(struct stream *s, kith_time now_us);
 
-/* Ends it and tells its user, and the other side when `tell`. `why` NULL: all is well. */
+/* Closes the stream and calls the user's ended(). With `notify`, also informs the remote side. `why` is NULL on
+ * success. */
 void stream_close(struct stream *s, const char *why, bool tell);
-/* The same when the way to the other side is at fault: another try may do. */
+/* Like stream_close(), for a transport failure: the result is marked as retryable. */
 void stream_break(struct stream *s, const char *why, bool tell);
 
-/* ---- stream_set.c's ---- */
+/* ---- implemented in stream_set.c ---- */
 
-/* False: its way takes nothing. */
+/* Returns false if the transport does not accept the frame. */
 bool stream_send(struct stream *s, enum wire_kind kind, struct bytes payload);
 struct pace *stream_pace_of_all(const struct stream *s);
 

@@ -11,19 +11,19 @@
 
 #include <czmq.h>
 
-/* Half of what a line of 1 Gbit/s carries. Probes are in time also when one is full: what is spared is the other users
- * of it. */
+/* Bytes per second: half of a 1 Gbit/s link. The limit protects the link's other users; probes arrive in time even
+ * on a saturated link. */
 #define STREAM_ACTOR_RATE (UINT64_C(64) << 20)
 
-struct stream_actor_config { /* texts are borrowed until the actor has ended */
-    const char *data;        /* as in move.h, with the next two */
+struct stream_actor_config { /* the strings are borrowed until the actor exits */
+    const char *data;        /* this and the next three fields are as in struct mover_config */
     const char *kith_run;
     const char *default_user;
     uint64_t image_bytes;
-    uint64_t rate; /* bytes a second that this host's streams send together; 0: no limit */
+    uint64_t rate; /* total bytes per second that this host's streams send; 0: no limit */
 };
 
-/* `context`: of the peer's sockets. `keys` are copied. */
+/* `context` is the ZeroMQ context of the peer's sockets. Copies `keys`. */
 zactor_t *stream_actor_new(const struct stream_actor_config *c, void *context,
                            const struct curve *keys, const struct ulid *self,
                            const struct ulid *boot);

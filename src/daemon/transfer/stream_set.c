@@ -9,12 +9,12 @@
 #include <assert.h>
 #include <string.h>
 
-#define LAST_WORDS_MS 2000 /* that what was said last may take to leave */
+#define LAST_WORDS_MS 2000 /* time for a closed stream's last frames to be sent */
 
 struct stream_set {
     const struct stream_set_config *config;
-    void *
-        context; /* of the connections that are opened here: their encryption has a thread of its own */
+    /* A separate ZeroMQ context for outgoing connections, so that their encryption has its own thread. */
+    void *context;
     void *bypass;
     struct pollset_item bypass_item;
     struct stream_list list;
@@ -23,14 +23,14 @@ struct stream_set {
     struct buf frame; /* scratch */
 };
 
-/* ---- what goes out ---- */
+/* ---- sending ---- */
 
 struct pace *stream_pace_of_all(const struct stream *s)
 {
     return &s->all->pace;
 }
 
-/* A frame of `s`, in the scratch buffer. */
+/* Builds a frame in the set's scratch buffer. */
 static struct bytes pack(struct stream *s, enum wire_kind kind, struct bytes payload)
 {
     struct buf *frame = &s->all->frame;
@@ -59,7 +59,7 @@ bool stream_send(struct stream *s, enum wire_kind kind, struct bytes payload)
     return bypass_send(all->bypass, s->route, frame);
 }
 
-/* ---- streams come and go ---- */
+/* ---- adding and removing streams ---- */
 
 static struct stream *add(struct stream_set *all, const struct ulid *node,
                           const struct ulid *cluster, kith_time now_us)
@@ -106,9 +106,9 @@ static void drop(struct stream *s)
     mem_free(s);
 }
 
-/* ---- opened here ---- */
+/* ---- outgoing streams ---- */
 
-/* The call waits for the connection; what comes is for the stream. */
+/* Sends the pending stream_open once the connection is up, and passes received frames to the stream. */
 static void on_dial_readable(void *arg)
 {
     struct stream *s = arg;
@@ -143,7 +143,7 @@ static void on_dial_news(void *arg)
     while (!s->over && (news = dial_watch(&s->dial, clock_now_us(), &why)) != DIAL_NOTHING) {
         if (news == DIAL_UP)
             pollset_want_out(&s->dial.item, true);
-        else if (news == DIAL_DOWN || !s->dial.socket) /* else libzmq goes on trying */
+        else if (news == DIAL_DOWN || !s->dial.socket) /* otherwise libzmq keeps retrying */
             stream_break(s, why, /* tell= */ false);
     }
 }
@@ -169,7 +169,7 @@ struct stream *stream_set_open(struct stream_set *all, const struct stream_call 
                                const struct stream_user *user)
 {
     kith_time now_us = clock_now_us();
-    uint8_t id[17] = {'s'}; /* nobody else can say what it will be */
+    uint8_t id[17] = {'s'}; /* the routing id: random, so that it cannot be guessed */
 
     if (all->count == STREAMS_MAX)
         return NULL;
@@ -187,12 +187,12 @@ struct stream *stream_set_open(struct stream_set *all, const struct stream_call 
     dial_init(&s->dial, &dial, uri, bytes_of(id, sizeof(id)));
     stream_begin(s, user);
     if (dial_open(&s->dial, all->config->keys, now_us) != 0)
-        s->opened_us =
-            now_us - STREAMS_OPEN_US; /* stream_set_time() ends it, when the caller knows it */
+        /* Time out in the next stream_set_tick(), so that ended() is not called before the caller has the stream. */
+        s->opened_us = now_us - STREAMS_OPEN_US;
     return s;
 }
 
-/* ---- opened by others ---- */
+/* ---- incoming streams ---- */
 
 static const struct stream_purpose *purpose_of(const struct stream_set *all, struct bytes name)
 {
@@ -240,7 +240,7 @@ static void accept_one(struct stream_set *all, const struct effect_stream *e)
     struct frame frame;
 
     if (frame_unpack(&frame, e->frame, &any, &err) != 0)
-        return; /* the machine has read it */
+        return; /* not expected: the state machine has already parsed the frame */
     struct stream *s = add(all, &e->node, &frame.envelope.cluster, now_us);
 
     s->route = e->route;
@@ -305,7 +305,7 @@ static void on_bypass(void *arg)
     zmq_msg_close(&msg);
 }
 
-/* ---- time ---- */
+/* ---- timers ---- */
 
 static void look_at(struct stream *s, kith_time now_us)
 {
@@ -353,7 +353,7 @@ kith_time stream_set_deadline(const struct stream_set *all)
     return at_us;
 }
 
-/* ---- life ---- */
+/* ---- setup and teardown ---- */
 
 struct stream_set *stream_set_new(const struct stream_set_config *c)
 {

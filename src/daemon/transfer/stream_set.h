@@ -25,11 +25,10 @@
 #include "daemon/net/dial.h"
 #include "daemon/transfer/flow.h"
 
-#define STREAMS_MAX     16
-#define STREAMS_OPEN_US (10 * KITH_SEC) /* to be connected, and answered */
-#define STREAMS_SIGN_US                                                                            \
-    (5 * KITH_SEC) /* whoever has nothing to say gives a sign of life so often */
-#define STREAMS_SILENT_US (20 * KITH_SEC) /* and is given up when nothing came for so long */
+#define STREAMS_MAX       16
+#define STREAMS_OPEN_US   (10 * KITH_SEC) /* timeout for connecting and being accepted */
+#define STREAMS_SIGN_US   (5 * KITH_SEC)  /* an idle side sends a window update this often */
+#define STREAMS_SILENT_US (20 * KITH_SEC) /* a stream fails if it receives nothing for this long */
 #define STREAMS_WHY_MAX   STREAM_END_WHY_MAX
 
 struct stream_set;
@@ -37,17 +36,17 @@ struct stream;
 
 struct stream_result {
     uint64_t sent, got; /* bytes */
-    const char *why;    /* what went wrong; NULL: all is well, and all came */
-    bool again;         /* it broke on the way, or was one too many: another try may do */
+    const char *why;    /* the error; NULL: success, and all data arrived */
+    bool again;         /* the transport failed or the remote host was busy */
 };
 
-/* Called once, when a stream is no more. */
+/* Called once, when a stream has closed. */
 typedef void stream_ended(void *arg, const struct stream_result *result);
 
-/* What a stream joins on this host. The descriptors are two, taken over, and made non-blocking. */
+/* The local end of a stream. The descriptors must be distinct. The stream owns them and makes them non-blocking. */
 struct stream_user {
-    int from_fd; /* what is read here goes to the other side; its end is the end of that direction */
-    int to_fd;   /* what comes is written here, and then its end */
+    int from_fd; /* read and sent to the remote side; EOF ends that direction */
+    int to_fd;   /* gets the remote side's data, then EOF */
     stream_ended *ended;
     void *arg;
 };
@@ -55,13 +54,13 @@ struct stream_user {
 struct stream_call {
     struct ulid node; /* the member at the other end */
     struct bytes purpose, header;
-    uint64_t rate; /* bytes a second that the opener wants at most; 0: as the sender likes */
+    uint64_t rate; /* the opener's limit in bytes per second; 0: only the sender's limit applies */
 };
 
-/* Who takes streams of a purpose that others open to this host. */
+/* The handler for incoming streams of one purpose. */
 struct stream_purpose {
     const char *name;
-    /* 0, and *ret is filled in; or 1 with what the other side is told in *why. */
+    /* Returns 0 with *ret filled in, or 1 with an error for the remote side in *why. */
     int (*take)(void *arg, struct stream *s, const struct stream_call *call,
                 struct stream_user *ret, struct buf *why);
     void *arg;
@@ -70,32 +69,34 @@ struct stream_purpose {
 struct stream_set_config { /* borrowed until stream_set_free() */
     struct pollset *set;
     struct ulid self, boot;
-    const struct curve *keys; /* as they are at each moment */
-    void *context; /* of the peer's sockets (daemon/net/transport.h): where bypass.h is */
+    const struct curve *keys; /* the owner updates them in place */
+    /* The ZeroMQ context of the peer's sockets (daemon/net/transport.h), for bypass.h. */
+    void *context;
     const struct stream_purpose *purposes;
     size_t purposes_n;
-    uint64_t rate; /* bytes a second that all streams send together; 0: no limit */
+    uint64_t rate; /* total bytes per second that all streams send; 0: no limit */
 };
 
 struct stream_set *stream_set_new(const struct stream_set_config *c);
-void stream_set_free(struct stream_set *s); /* those that are left end, and are told so */
+/* Closes the remaining streams and notifies both ends. */
+void stream_set_free(struct stream_set *s);
 
-/* Opens one to the bulk ROUTER at `uri`, of a member of this cluster. NULL: there are STREAMS_MAX, and nothing was
- * taken over. */
+/* Opens a stream to the bulk ROUTER at `uri`, of a member of this cluster. Returns NULL if STREAMS_MAX are open; the
+ * caller then still owns the descriptors. */
 struct stream *stream_set_open(struct stream_set *s, const struct stream_call *call,
                                struct bytes uri, const struct ulid *cluster,
                                const struct stream_user *user);
 
-/* Its user has done all it wanted, or all it could (`why`, copied): what is in from_fd still goes out, and then both
- * directions are over. */
+/* Closes gracefully: sends the data that remains in from_fd, then closes both directions. `why` is the user's error,
+ * which is copied, or NULL. */
 void stream_finish(struct stream *s, const char *why);
-/* At once, whatever is on its way. ended() is called from in here. */
+/* Closes immediately, discarding data in flight. Calls ended() before it returns. */
 void stream_cut(struct stream *s, const char *why);
 
-/* The peer lets a member have a stream, or no more (EFFECT_STREAM). */
+/* Handles EFFECT_STREAM: accepts a stream that the state machine has admitted, or closes all streams with a member. */
 void stream_set_effect(struct stream_set *s, const struct effect_stream *e);
 
-/* After each wait of the set: what time brings. */
+/* Handles timeouts, keepalives and throttled sends, and frees closed streams. Call it after each pollset_wait(). */
 void stream_set_time(struct stream_set *s, kith_time now_us);
 kith_time stream_set_deadline(const struct stream_set *s);
 

@@ -38,7 +38,7 @@ static void drop(struct upload **slot)
     *slot = NULL;
 }
 
-/* That of the upload, else a free one, else NULL. */
+/* Returns the upload's slot, otherwise a free slot, otherwise NULL. */
 static struct upload **find(struct uploads *all, uint64_t id)
 {
     struct upload **vacant = NULL;
@@ -81,12 +81,12 @@ static void append(struct upload *u, struct bytes data, struct buf *why)
                    (unsigned long long)(left >> 20));
         return;
     }
-    errno = ENOSPC; /* what a short write means */
+    errno = ENOSPC; /* the error to report for a short write */
     if (data.len && write(u->fd, data.data, data.len) != (ssize_t)data.len) {
         buf_printf(why, "cannot write to %s: %s", u->folder.incoming, strerror(errno));
         return;
     }
-    /* Else the final fsync() of a large blob would stall this thread's streams. */
+    /* Start writeback now, or the final fsync() of a large blob would stall this thread's streams. */
     (void)sync_file_range(u->fd, (off_t)u->received, (off_t)data.len, SYNC_FILE_RANGE_WRITE);
     crypto_hash_sha256_update(&u->hash, data.data, data.len);
     u->received += data.len;

@@ -14,7 +14,7 @@
 
 struct upload;
 
-struct uploads { /* a zeroed one is valid */
+struct uploads { /* valid when zeroed */
     struct upload *items[UPLOADS_MAX];
 };
 
@@ -22,7 +22,7 @@ struct uploads { /* a zeroed one is valid */
 void uploads_write(struct uploads *all, const char *data, const struct effect_blob *part,
                    struct buf *why);
 
-/* Drops those that have been idle for too long. Returns when to call it again. */
+/* Drops uploads that have been idle for UPLOADS_IDLE_US. Returns the time for the next call. */
 kith_time uploads_expire(struct uploads *all, kith_time now_us);
 void uploads_deinit(struct uploads *all);
 

@@ -73,7 +73,7 @@ const char *compose_build_platform(const struct compose_build *build, struct byt
 
 /* ---- options ---- */
 
-/* `value` NULL: a switch. Returns NULL if the key is ignored. */
+/* `value` is NULL for a flag without an argument. Returns NULL if the key is ignored. */
 static struct build_option *add(struct building *b, const char *key, const char *flag,
                                 const char *value)
 {
@@ -284,7 +284,7 @@ static void plan_build(struct translation *t, const struct tree *model, const ch
     append_build(t, model, build);
 }
 
-/* As Docker Compose names it. */
+/* Returns PROJECT-SERVICE in lower case, as Docker Compose names a built image. */
 static const char *default_image(const struct translation *t)
 {
     char *name = arena_printf(t->mem, "%s-%s", t->project->name, t->service->key);

@@ -1,8 +1,8 @@
 #ifndef KITH_COMPOSE_BUILDS_H
 #define KITH_COMPOSE_BUILDS_H
 /*
- * Whether the image of a service is pulled or built. The key `build` becomes arguments that docker, podman and buildah
- * have in common.
+ * Decides whether the image of a service is pulled or built. The key `build` becomes arguments that docker, podman and
+ * buildah have in common.
  */
 #include "formats/compose/document.h"
 #include "formats/compose/project.h"
@@ -12,7 +12,8 @@
 /* The keys pull_policy and pull_refresh_after of a service. */
 
 enum pull_kind {
-    PULL_DEFAULT, /* none, or `build`: a service with `build` is built, any other is as PULL_MISSING */
+    /* Unset, or `build`: a service with a `build` key is built. Otherwise like PULL_MISSING. */
+    PULL_DEFAULT,
     PULL_MISSING,
     PULL_NEVER,
     PULL_REFRESH, /* the registry is asked when the digest is older than max_age_ms */
@@ -28,7 +29,7 @@ struct pull_policy pull_policy_of(const struct tree *service);
 
 /* ---- builds ---- */
 
-/* The key `build` of a service, as arguments that docker, podman and buildah have in common. */
+/* When the services that have a `build` key are built. */
 
 enum compose_building {
     BUILDING_REFUSED, /* the caller has no builder */
@@ -38,15 +39,15 @@ enum compose_building {
 };
 
 struct build_option {
-    const char *key;      /* that it comes from, such as "build.ssh" */
+    const char *key;      /* the Compose key, such as "build.ssh" */
     const char *argument; /* --FLAG or --FLAG=VALUE */
-    const char *variable; /* NAME=VALUE that it needs in the builder's environment, or NULL */
+    const char *variable; /* NAME=VALUE for the builder's environment, or NULL */
     struct build_option *next;
 };
 
 struct compose_build {
     const char *service;
-    const char *image;             /* its name, in the builder and in the cluster */
+    const char *image;             /* the image's name, in the builder and in the cluster */
     const char *context;           /* an absolute path, or a URL */
     const char *dockerfile_inline; /* NULL: an option names the file */
     const struct tree *platforms;  /* a list, or NULL */
@@ -56,7 +57,8 @@ struct compose_build {
     struct compose_build *next;
 };
 
-/* The platform to build for, such as linux/arm64: the service's; else the hosts', unless `platforms` lacks it. */
+/* Returns the platform to build for, such as linux/arm64. In order of preference: the service's platform, the hosts'
+ * platform if `platforms` is empty or includes it, the first of `platforms`. */
 const char *compose_build_platform(const struct compose_build *build, struct bytes architecture,
                                    struct arena *mem);
 

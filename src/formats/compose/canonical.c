@@ -192,7 +192,7 @@ static void report_unknown(const struct walk *w, const struct compose_key *paren
                   near ? "; did you mean " : "", near ? near : "", near ? "?" : "");
 }
 
-/* Other extensions are ignored, and so would be the ingress name under this one. */
+/* Unknown extensions are ignored, so a misspelt x-kith would silently lose settings such as the ingress name. */
 static bool is_misspelt_extension(const char *key)
 {
     return strcmp(key, "x-kith") != 0 &&

@@ -7,7 +7,8 @@
  */
 #include "formats/compose/interpolate.h"
 
-/* Relative paths start at `directory`. The scope gives HOME, and the values of variables that are only named. */
+/* Relative paths start at `directory`. The scope supplies HOME, and the values of variables that are listed without
+ * a value. */
 void canonical_document(struct compose_context *c, struct tree *document, const char *directory,
                         const struct compose_scope *scope);
 

@@ -4,9 +4,9 @@
 #include "core/wire/image_reference.h"
 #include "formats/compose/builds.h"
 
-#define ENVELOPE_ROOM 8192 /* also for the origin, and the token of a request over HTTP */
+#define ENVELOPE_ROOM 8192 /* also covers the origin, and the token of an HTTP request */
 
-/* Its index; `count` if it is absent. */
+/* Returns the image's index, or `count` if it is absent. */
 static uint32_t find_image(const struct image_facts *images, uint32_t count, struct bytes reference)
 {
     uint32_t i = 0;
@@ -41,7 +41,8 @@ static const struct image_facts *find_deployed(const struct stack_info *stack, s
     return stack && at < stack->images_n ? &stack->images[at] : NULL;
 }
 
-/* The image that service number i gets. NULL: its registry or layout is asked, or an error was reported. */
+/* Returns the image for service number i. Returns NULL if it must be resolved from its registry or OCI layout, or
+ * after reporting an error. */
 static const struct image_facts *choose_image(struct compose_context *c,
                                               const struct translated *services,
                                               const struct tree *model, uint32_t i,
@@ -54,7 +55,7 @@ static const struct image_facts *choose_image(struct compose_context *c,
     bool has_registry =
         tree_get(model, "image") && policy.kind != PULL_NEVER && !image_reference_is_pushed(name);
 
-    if (image_reference_is_layout(name)) /* it is local, so it is always read again */
+    if (image_reference_is_layout(name)) /* a local OCI layout is always read again */
         return NULL;
     if (has_registry && policy.kind == PULL_REFRESH && !is_built(services, name)) {
         bool fresh = known && !known->pushed.len && known->resolved_ms <= r->now_ms &&
@@ -75,7 +76,7 @@ static const struct image_facts *choose_image(struct compose_context *c,
     return NULL;
 }
 
-/* Of services with the same image, one that asks the registry decides. */
+/* Lists each distinct image once. It is resolved again if any of its services requires that. */
 static struct image_facts *list_images(struct translate_options *options, struct compose_context *c,
                                        const struct compose_project *project,
                                        const struct translated *services,

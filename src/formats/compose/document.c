@@ -7,7 +7,7 @@
 #define INDEX_FROM         16u /* smaller maps are searched linearly */
 #define WARNINGS_MAX_BYTES (64u << 10)
 
-/* ---- reports ---- */
+/* ---- errors and warnings ---- */
 
 void compose_context_deinit(struct compose_context *c)
 {
@@ -103,7 +103,7 @@ struct tree *tree_scalar(struct compose_context *c, enum tree_kind kind, const c
     return node;
 }
 
-/* The slot of the index that has this key, or the free one where it belongs. */
+/* Returns the index slot that holds `key`, or the free slot where it belongs. */
 static uint32_t *slot_of(const struct tree *map, const char *key)
 {
     uint32_t hash = 2166136261u, mask = 2 * map->capacity - 1; /* FNV-1a */

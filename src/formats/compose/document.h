@@ -39,14 +39,15 @@ struct tree {
     struct compose_at at, key_at;
     struct tree **items;
     uint32_t count, capacity;
-    uint32_t *index; /* of a large map: 2 * capacity slots with item numbers from 1 */
+    /* A large map's hash index: 2 * capacity slots, each with a 1-based item number or 0. */
+    uint32_t *index;
 };
 
 struct compose_context {
     struct arena *mem;
     struct buf errors, warnings; /* lines */
     uint32_t errors_n;
-    size_t nodes, text_bytes;         /* spent so far */
+    size_t nodes, text_bytes;         /* used so far */
     size_t max_nodes, max_text_bytes; /* 0: COMPOSE_MAX_NODES and COMPOSE_MAX_TEXT_BYTES */
     bool exhausted;                   /* a limit was exceeded, and reported */
 };
@@ -57,7 +58,7 @@ void compose_error(struct compose_context *c, struct compose_at at, const char *
     __attribute__((format(printf, 3, 4), nonnull(3)));
 void compose_warn(struct compose_context *c, struct compose_at at, const char *format, ...)
     __attribute__((format(printf, 3, 4), nonnull(3)));
-/* Counts text against COMPOSE_MAX_TEXT_BYTES. False: a limit is exceeded, and the caller must stop expanding. */
+/* Counts text against the limit. Returns false if any limit is exceeded; the caller must then stop expanding. */
 bool compose_spend(struct compose_context *c, struct compose_at at, size_t text_bytes);
 
 struct tree *tree_new(struct compose_context *c, enum tree_kind kind, struct compose_at at);
@@ -71,10 +72,10 @@ void tree_append(struct compose_context *c, struct tree *list, struct tree *item
 /* Replaces the value of an existing key in place. Returns `value`. */
 struct tree *tree_set(struct compose_context *c, struct tree *map, const char *key,
                       struct tree *value);
-/* Sets a scalar at the position of the map. */
+/* Sets a scalar, which gets the map's source position. */
 void tree_put(struct compose_context *c, struct tree *map, const char *key, enum tree_kind kind,
               const char *text);
-/* The same, unless the key has a value. */
+/* Like tree_put(), but keeps an existing scalar. */
 void tree_default(struct compose_context *c, struct tree *map, const char *key, enum tree_kind kind,
                   const char *text);
 /* The list or map under `key`, created if it is absent or null. */
@@ -90,13 +91,13 @@ struct tree *tree_get(const struct tree *map, const char *key);
 uint32_t tree_position(const struct tree *map, const char *key);
 /* Follows a path of keys such as "deploy.resources". */
 struct tree *tree_find(const struct tree *map, const char *path);
-/* The scalar at a path: "", false and `otherwise` if it is absent. */
+/* These return the scalar at a path. If it is absent, they return "", false and `otherwise` respectively. */
 const char *tree_text(const struct tree *map, const char *path);
 bool tree_true(const struct tree *map, const char *path);
 int64_t tree_int(const struct tree *map, const char *path, int64_t otherwise);
 bool tree_is(const struct tree *map, const char *path, const char *text);
 uint32_t tree_count(const struct tree *node);
-bool tree_is_scalar(const struct tree *node); /* and not null */
+bool tree_is_scalar(const struct tree *node); /* false for TREE_NULL */
 
 /* Item number i, or NULL past the end. */
 struct tree *tree_item(const struct tree *node, uint32_t i);

@@ -28,7 +28,7 @@ static void skip_to_assignment(struct reader *r)
         r->p += 6 + strspn(r->p + 6, " \t");
 }
 
-/* NULL: it is invalid, which was reported. */
+/* Returns NULL after reporting an error. */
 static const char *read_name(struct reader *r)
 {
     const char *start = r->p;
@@ -99,7 +99,7 @@ static void read_unquoted(struct reader *r, bool raw)
     r->p += line;
 }
 
-/* r->p is at the separator. NULL: it is invalid, which was reported. */
+/* r->p is at the separator. Returns NULL after reporting an error. */
 static const char *read_value(struct reader *r, bool raw)
 {
     r->p += 1 + (raw ? 0 : strspn(r->p + 1, " \t"));

@@ -91,7 +91,7 @@ static void read_program(struct arena *mem, const struct tree *service, struct s
         arena_array(mem, tree_count(entrypoint) + tree_count(command), sizeof(*argv));
 
     append_words(mem, entrypoint, 0, argv, &spec->argv_n);
-    if (spec->argv_n == 1 && !argv[0].len) /* [""]: none, not even the image's */
+    if (spec->argv_n == 1 && !argv[0].len) /* [""] means no entrypoint, not even the image's */
         spec->argv_n = 0;
     append_words(mem, command, 0, argv, &spec->argv_n);
     spec->argv = argv;
@@ -144,7 +144,7 @@ static void read_healthcheck(struct arena *mem, const struct tree *health, struc
         check->fail = retries < 1000 ? (uint32_t)retries : 1000;
 }
 
-/* Without `restart` it is restarted, like every service of a service file. */
+/* Without the key `restart` the service is restarted, as is the default in a service file. */
 static void read_exits(struct flattening *f, const struct tree *service, struct service_spec *spec)
 {
     const char *condition = tree_text(service, "deploy.restart_policy.condition");
@@ -200,7 +200,7 @@ static void read_volumes(struct flattening *f, const struct tree *service,
         }
         volumes[spec->container.volumes_n++] = (struct volume_spec){
             bytes_str(tree_text(item, "target")), bytes_str(bind ? source : ""), read_only};
-        if (!bind || !read_only) /* on another host it would start empty */
+        if (!bind || !read_only) /* on another host the mount would start empty */
             spec->data = DATA_KIND_STATE;
         if (bind && strstr(source, "/docker.sock"))
             flat_note(f, service,

@@ -16,13 +16,13 @@ struct flat_services {
     const struct tree *notes; /* a map whose keys are lines */
 };
 
-/* `images` may lack any image; one without a digest counts as absent. False: c->errors says why. The result lives in
- * c->mem. */
+/* `images` may be incomplete; an image without a digest counts as absent. Returns false with the reasons in
+ * c->errors. The result is allocated in c->mem. */
 bool compose_flatten(struct flat_services *ret, struct compose_context *c,
                      const struct compose_project *project, const struct image_facts *images,
                      uint32_t images_n);
 
-/* -- between flat.c and flat_relations.c -- */
+/* ---- shared by flat.c and flat_relations.c ---- */
 
 struct flattening {
     struct compose_context *c;
@@ -36,7 +36,7 @@ struct flattening {
 
 void flat_note(struct flattening *f, const struct tree *service, const char *format, ...)
     __attribute__((format(printf, 3, 4), nonnull(3)));
-/* Needs, wants, host names and ports of service number i, after all services have their arguments and variables. */
+/* Infers the `needs`, `wants`, host names and ports of service number i. Call it after all services have been read. */
 void flat_relate(struct flattening *f, uint32_t i, const struct image_facts *image);
 
 #endif

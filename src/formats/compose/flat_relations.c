@@ -1,6 +1,6 @@
 /*
- * In Compose each service has an address of its own, and finds all others by name. On the host's network Kith has to
- * know which services one uses and which ports each binds, so both are inferred from arguments and variables.
+ * In Compose each service has its own address, and finds all others by name. On the host's network Kith has to know
+ * each service's dependencies and ports, so both are inferred from arguments and variables.
  */
 #include "formats/compose/flat.h"
 
@@ -17,7 +17,7 @@ static bool is_word_part(char c)
     return isalnum((unsigned char)c) || c == '_' || c == '-';
 }
 
-/* The first place from `from` on where `word` stands alone in `text`, as cache does in "redis://cache:6379". */
+/* Finds the first whole-word match in `text` at or after `from`, such as "cache" in "redis://cache:6379". */
 static const char *find_word(const char *text, const char *from, const char *word)
 {
     for (const char *at = strstr(from, word); at && *word; at = strstr(at + 1, word)) {
@@ -27,7 +27,7 @@ static const char *find_word(const char *text, const char *from, const char *wor
     return NULL;
 }
 
-/* The 5432 of ":5432/shop". 0: no port, such as the password of user:1234@host. */
+/* Returns 5432 for ":5432/shop". Returns 0 if the text is not a port, such as the password in user:1234@host. */
 static uint16_t port_at(const char *text)
 {
     char *end;
@@ -39,7 +39,7 @@ static uint16_t port_at(const char *text)
     return port <= UINT16_MAX && *end != '@' && !is_word_part(*end) ? (uint16_t)port : 0;
 }
 
-/* What the arguments and variables of services say about a name. */
+/* How a name occurs in the arguments and variables of services. */
 struct mentions {
     bool any, as_host;
     uint16_t ports[SERVICE_SPEC_PORTS_MAX_ITEMS];
@@ -83,7 +83,7 @@ static void search_service(struct mentions *m, const struct tree *service, const
 
 /* ---- which services may mention each other ---- */
 
-/* Numbers of services, ascending. */
+/* A list of service indexes, in ascending order. */
 struct numbers {
     struct number *first, *last;
     uint32_t count;
@@ -94,10 +94,11 @@ struct number {
     uint32_t value;
 };
 
-/* Only services that contain the first word of a name are searched for it, and not all pairs of services. */
+/* An inverted index, which avoids comparing all pairs of services: a name is searched for only in the services that
+ * contain its first word. */
 struct flat_index {
-    struct name_index words;    /* of struct numbers: the services that contain the word */
-    struct numbers *candidates; /* of each service: those that it may mention */
+    struct name_index words;    /* word -> struct numbers: the services that contain it */
+    struct numbers *candidates; /* for each service, the services that it may mention */
 };
 
 static void add_number(struct numbers *list, uint32_t value, struct arena *mem)
@@ -197,7 +198,7 @@ static void add_port(struct flattening *f, struct service_spec *spec, struct por
                   SERVICE_SPEC_PORTS_MAX_ITEMS);
 }
 
-/* The published port is the host's port for it, unless other services use the one inside. */
+/* The published port becomes the host port, unless other services connect to the container's port. */
 static struct port_spec published_as(struct flattening *f, const struct tree *service,
                                      const struct tree *item, const struct mentions *reached)
 {
@@ -258,7 +259,8 @@ static void find_ports(struct flattening *f, const struct tree *service, struct 
     search(&reached, tree_find(service, "healthcheck.test"), "127.0.0.1");
     for (uint32_t i = 0; i < reached.ports_n; i++)
         add_port(f, spec, ports, reached.ports[i], (struct port_spec){.port = reached.ports[i]});
-    /* Otherwise two databases could get one host, and the first would answer for both. */
+    /* Fall back to the image's ports. Otherwise two databases could share a host, and the first would answer for
+     * both. */
     if (spec->ports_n || !image)
         return;
     for (uint32_t i = 0; i < image->ports_n; i++)

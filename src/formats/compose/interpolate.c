@@ -11,7 +11,8 @@ struct expansion {
     const struct compose_scope *scope;
     struct compose_at at;
     const char *text;
-    uint32_t *closes; /* by the offset behind a {: that of its }, or the length of the text */
+    /* Maps the offset after a { to the offset of its }, or to the text's length if unmatched. */
+    uint32_t *closes;
     struct buf out;
 };
 
@@ -38,8 +39,9 @@ static const char *name_end(const char *p, const char *end)
 /* Sets x->closes in one pass, so that nested substitutions do not scan their text again. */
 static void match_braces(struct expansion *x, size_t len)
 {
-    uint32_t open =
-        0; /* the offset behind the innermost open brace, whose entry holds that of the next outer one */
+    /* The offset after the innermost open brace. Until it closes, its entry in `closes` links to the enclosing
+     * brace. */
+    uint32_t open = 0;
 
     x->closes = mem_alloc((len + 1) * sizeof(*x->closes));
     for (uint32_t i = 0; i <= len; i++) {
@@ -56,7 +58,7 @@ static void match_braces(struct expansion *x, size_t len)
     }
 }
 
-/* `p` is behind an opening brace. Unbalanced braces in a default end at the last closing one. */
+/* `p` points just past an opening brace. A default with unbalanced braces extends to the last closing brace. */
 static const char *closing_brace(const struct expansion *x, const char *p, const char *end)
 {
     const char *close = x->text + x->closes[p - x->text];
@@ -82,7 +84,7 @@ static bool put_value(struct expansion *x, const char *name, const char *value)
 
 static bool expand(struct expansion *x, const char *p, const char *end, uint32_t depth);
 
-/* What stands between the braces. */
+/* Expands the contents of ${...}, which run from `p` to `end`. */
 static bool expand_braced(struct expansion *x, const char *p, const char *end, uint32_t depth)
 {
     const char *op = name_end(p, end);

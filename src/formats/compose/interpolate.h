@@ -1,7 +1,7 @@
 #ifndef KITH_COMPOSE_INTERPOLATE_H
 #define KITH_COMPOSE_INTERPOLATE_H
 /*
- * Variable substitution, by the page "Interpolation" of the Compose specification: $NAME, ${NAME}, the operators
+ * Variable substitution, following the page "Interpolation" of the Compose specification: $NAME, ${NAME}, the operators
  * :- - :+ + :? and ?, nested defaults, and $$ for a dollar sign.
  */
 #include "formats/compose/document.h"
@@ -10,7 +10,7 @@
 struct compose_scope {
     const struct tree *values;
     const struct compose_scope *next;
-    struct tree *unset; /* of the first scope: names that were warned about */
+    struct tree *unset; /* names already warned about; used only in the first scope */
 };
 
 /* NULL: the variable is not set. */

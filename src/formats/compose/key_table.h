@@ -17,14 +17,14 @@ enum compose_type {
     COMPOSE_DURATION,
     COMPOSE_MODE,        /* of a file, in octal */
     COMPOSE_TEXTS,       /* a string or a list of strings; merging adds to it */
-    COMPOSE_PATHS,       /* the same of paths */
+    COMPOSE_PATHS,       /* like COMPOSE_TEXTS, for paths */
     COMPOSE_COMMAND,     /* a command line or a list of words; merging replaces it */
     COMPOSE_ENVIRONMENT, /* a map, or a list of NAME=VALUE; a value may be null */
     COMPOSE_LABELS,      /* the same, but null is the empty string */
     COMPOSE_ANY,
     COMPOSE_OBJECT,  /* a map with the keys of `keys` */
-    COMPOSE_OBJECTS, /* a list of those */
-    COMPOSE_NAMED,   /* a map from names to those */
+    COMPOSE_OBJECTS, /* a list of objects */
+    COMPOSE_NAMED,   /* a map from names to objects */
 };
 
 /* The short syntax of a key or of its items: formats/compose/short_syntax.h. */
@@ -63,7 +63,7 @@ struct compose_key {
     bool keep_zero; /* false or 0 differs from an absent key */
 };
 
-/* A whole file. */
+/* The root key, which describes a whole file. */
 extern const struct compose_key compose_file_key;
 
 /* The key of this name below `parent`; NULL: there is none. */

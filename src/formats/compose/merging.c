@@ -56,7 +56,7 @@ void merging_object(struct compose_context *c, const struct compose_key *key, st
         merging_value(c, compose_key_find(key, item->key), base, item);
 }
 
-/* NULL: items of this key are never the same. */
+/* Returns the string by which duplicates are detected, or NULL if this key's items are never deduplicated. */
 static const char *identity_of(struct arena *mem, const struct compose_key *key,
                                const struct tree *item)
 {

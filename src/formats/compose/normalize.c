@@ -10,9 +10,9 @@
 
 static const char *const resource_kinds[] = {"networks", "volumes", "secrets", "configs"};
 
-/* ---- by the table of keys ---- */
+/* ---- cleanup driven by the key table ---- */
 
-/* Docker's model has no place for these values: they mean the same as an absent key. */
+/* Docker's model treats these values like an absent key. */
 static bool is_empty(const struct compose_key *key, const struct tree *value)
 {
     if (value->kind == TREE_NULL)

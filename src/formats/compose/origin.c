@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-/* The empty string if it cannot be read. */
+/* Returns "" if the file cannot be read. */
 static char *read_text(const struct compose_files *files, const char *directory, const char *name,
                        struct arena *mem)
 {

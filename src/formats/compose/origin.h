@@ -1,8 +1,8 @@
 #ifndef KITH_COMPOSE_ORIGIN_H
 #define KITH_COMPOSE_ORIGIN_H
 /*
- * Where a project comes from. Many repositories have a directory `deploy`, and each would name its stack so. The origin
- * tells them apart, and is the same for every checkout of one repository.
+ * Identifies where a project comes from. Many repositories have a directory `deploy`, so their stacks would all get
+ * that name. The origin distinguishes them, and is the same for every checkout of one repository.
  */
 #include "formats/compose/project.h"
 

@@ -6,8 +6,8 @@
 #include <string.h>
 #include <yaml.h>
 
-/* libyaml looks at every open bracket for each token, so their depth costs its square. The deepest key of the Compose
- * specification has 9 levels in JSON. */
+/* libyaml scans every open bracket for each token, so the cost is quadratic in the nesting depth. The deepest key of
+ * the Compose specification has 9 levels in JSON. */
 #define BRACKETS_MAX 12u
 
 struct parser {
@@ -15,8 +15,8 @@ struct parser {
     const struct compose_source *source;
     yaml_parser_t yaml;
     yaml_event_t event;
-    struct tree *anchors; /* each a list with its node; empty while the node is being read */
-    uint32_t brackets;    /* that are open */
+    struct tree *anchors; /* name -> a list with the node; empty while the node is being read */
+    uint32_t brackets;    /* nesting depth of [ ] and { } */
     bool failed;
 };
 

@@ -1,14 +1,14 @@
 #ifndef KITH_COMPOSE_PARSE_H
 #define KITH_COMPOSE_PARSE_H
 /*
- * YAML text to a tree, with aliases and merge keys expanded and the tags !reset and !override recorded.
+ * Parses YAML text into a tree, with aliases and merge keys expanded and the tags !reset and !override recorded.
  *
- * The parser is libyaml, from which Docker's descends. libfyaml, which reads Kith's own files, is stricter and refuses
- * files that are in use, such as those with a closing bracket at the indentation of its key.
+ * The parser is libyaml, from which Docker's parser descends. libfyaml, which reads Kith's own files, is stricter and
+ * rejects real-world Compose files, such as those with a closing bracket at the indentation of its key.
  */
 #include "formats/compose/document.h"
 
-/* The list of the documents in the source. NULL: it is invalid, which was reported. */
+/* Returns the list of documents in the source, or NULL after reporting an error. */
 struct tree *compose_parse(struct compose_context *c, const struct compose_source *source);
 
 #endif

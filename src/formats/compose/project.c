@@ -56,7 +56,7 @@ bool compose_read(struct compose_context *c, const struct compose_files *files, 
     return result == 0 && compose_spend(c, at, ret->len);
 }
 
-/* The list of its documents. NULL: it was reported. */
+/* Returns the list of the file's documents, or NULL after reporting an error. */
 static struct tree *parse_file(struct loader *l, const char *path, struct compose_at at)
 {
     struct compose_source *source = arena_alloc(l->c->mem, sizeof(*source));
@@ -183,7 +183,7 @@ static void print_trail(struct buf *out, const struct trail *trail)
     buf_printf(out, "%s%s", trail->from ? " -> " : "", trail->name);
 }
 
-/* False: the last step closes a cycle or the chain is too long, which was reported. */
+/* Reports an error and returns false if the last step closes a cycle or makes the chain too long. */
 static bool may_follow(struct loader *l, const char *key, struct trail *last, struct compose_at at)
 {
     const struct trail *step = last->from;
@@ -231,7 +231,8 @@ static struct tree *services_of_file(struct loader *l, const struct unit *unit,
     return tree_get(merged, "services");
 }
 
-/* Replaces the service in `services` by its merge with what it extends, and returns that. NULL: it was reported. */
+/* Merges the service over the one it extends, stores the result in `services`, and returns it. Returns NULL after
+ * reporting an error. */
 static struct tree *resolve_extends(struct loader *l, const struct unit *unit,
                                     struct tree *services, struct tree *service,
                                     const struct trail *from)
@@ -379,7 +380,7 @@ static void add_default_files(struct loader *l, struct tree *paths)
         tree_append(l->c, paths, tree_scalar(l->c, TREE_TEXT, path, nowhere));
 }
 
-/* .env of the working directory may choose the files; then that of the project directory is read too. */
+/* The working directory's .env may select the Compose files. The project directory's .env is then read too. */
 static struct tree *find_files(struct loader *l, struct compose_project *ret)
 {
     const struct compose_options *o = l->options;

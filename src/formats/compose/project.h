@@ -19,7 +19,7 @@
 
 enum compose_file_type { COMPOSE_ABSENT, COMPOSE_REGULAR, COMPOSE_DIRECTORY, COMPOSE_SPECIAL };
 
-/* Paths are absolute, but for "-", which is standard input. */
+/* The caller's file access. Paths are absolute, except for "-", which is standard input. */
 struct compose_files {
     /* Appends at most COMPOSE_FILE_MAX_BYTES. Returns 0 or -errno. */
     int (*read)(void *arg, const char *path, struct buf *ret);
@@ -37,28 +37,30 @@ struct compose_options {
     struct compose_files files;
     const char *working_directory;  /* absolute */
     const char *const *environment; /* NAME=VALUE, ended by NULL */
-    struct compose_list paths;      /* -f; none: COMPOSE_FILE, or the default names here or above */
-    struct compose_list env_files;  /* --env-file; none: .env in the project directory */
-    struct compose_list profiles;   /* --profile; none: COMPOSE_PROFILES */
-    const char *name;               /* -p, or NULL */
+    /* -f; default: COMPOSE_FILE, or the standard names in the working directory or a parent. */
+    struct compose_list paths;
+    struct compose_list env_files; /* --env-file; default: .env in the project directory */
+    struct compose_list profiles;  /* --profile; default: COMPOSE_PROFILES */
+    const char *name;              /* -p, or NULL */
 };
 
 struct compose_project {
     const char *name;
     bool named; /* false: the name is that of the directory */
     const char *directory;
-    struct tree *model;    /* canonical, with the active services and what they use */
+    struct tree *model;    /* canonical, with the active services and their resources */
     struct tree *inactive; /* the services of inactive profiles, by name */
     struct compose_scope scope;
     struct compose_files files;
 };
 
-/* False: c->errors says why. The result lives in c->mem; its name is set as soon as it is known. */
+/* Returns false with the reasons in c->errors. The result is allocated in c->mem. Its name is set as soon as it is
+ * known, even if a later stage fails. */
 bool compose_load(struct compose_project *ret, struct compose_context *c,
                   const struct compose_options *options);
 
-/* Reads a file that the project names at `at`. With `as_text`, byte-order marks are resolved. False: it was
- * reported. */
+/* Reads a file that the project names at `at`. With `as_text`, byte-order marks are resolved. Returns false after
+ * reporting an error. */
 bool compose_read(struct compose_context *c, const struct compose_files *files, const char *path,
                   bool as_text, struct compose_at at, struct bytes *ret);
 

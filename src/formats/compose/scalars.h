@@ -20,13 +20,14 @@ bool scalars_duration(const char *text, int64_t *ret_ns);
 const char *scalars_duration_text(struct arena *mem, int64_t ns);
 
 /* Splits a command line into a list of words. Quotes and backslashes work as in a shell. Like Docker, it stops at an
- * unquoted shell operator, but it warns about the rest. */
+ * unquoted shell operator, but it warns that the rest is dropped. */
 struct tree *scalars_words(struct compose_context *c, const struct tree *text);
 /* The list of the parts between separators. The empty text has one empty part. */
 struct tree *scalars_split(struct compose_context *c, const char *text, char separator,
                            struct compose_at at);
 
-/* `path` relative to the absolute `directory`, without "." and ".." components. An absolute path stays as it is. */
+/* Resolves `path` against the absolute `directory`, removing "." and ".." components. An absolute path is returned
+ * unchanged. */
 const char *scalars_path(struct arena *mem, const char *directory, const char *path);
 const char *scalars_directory_of(struct arena *mem, const char *absolute_path);
 

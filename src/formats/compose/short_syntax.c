@@ -41,7 +41,7 @@ bool short_syntax_port_range(const char *text, uint32_t *ret_first, uint32_t *re
     return !*end && first <= last && last <= UINT16_MAX;
 }
 
-/* Cuts `text` at its last separator, and returns the part behind it. NULL: there is none. */
+/* Truncates `text` at its last separator, and returns the part after it, or NULL if there is no separator. */
 static char *cut_last(char *text, char separator)
 {
     char *at = strrchr(text, separator);

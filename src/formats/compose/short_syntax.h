@@ -10,7 +10,7 @@
 struct tree *short_syntax_expand(struct compose_context *c, const struct compose_key *key,
                                  struct tree *parent, struct tree *value);
 
-/* "80" or "80-90". False: it is no port range. */
+/* Parses "80" or "80-90". Returns false if the text is not a port range. */
 bool short_syntax_port_range(const char *text, uint32_t *ret_first, uint32_t *ret_last);
 
 #endif

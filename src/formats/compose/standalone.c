@@ -29,7 +29,7 @@ static enum compose_file_type unknown_type(void *arg, const char *path)
     return COMPOSE_SPECIAL;
 }
 
-/* What names a file without the loader reading it. */
+/* Rejects references to local files that the loader itself does not read. */
 static void refuse_paths(struct compose_context *c, const struct tree *model)
 {
     static const char *const kinds[] = {"secrets", "configs"};

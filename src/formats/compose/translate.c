@@ -100,7 +100,7 @@ uint32_t translation_ms(const struct tree *map, const char *path, uint32_t other
 
 /* ---- keys that are not honoured ---- */
 
-/* `idle` collects the paths of the keys without effect. */
+/* Reports refused keys, and collects the paths of the keys without effect in `no_effect`. */
 static void review_keys(struct translation *t, const struct compose_key *parent,
                         const struct tree *map, const char *prefix, struct tree *idle)
 {
@@ -202,7 +202,7 @@ static void translate_image(struct translation *t)
                            platform->text);
 }
 
-/* Mounts are left to the cluster, because those of local paths are not complete yet. */
+/* The cluster validates the mounts, because mounts of local paths are not complete yet. */
 static bool follows_rules(const struct service_spec *spec, struct buf *why)
 {
     struct service_spec without_mounts = *spec;

@@ -13,7 +13,8 @@ struct translate_options {
     struct compose_list
         ignore; /* keys, as the reference page names them; "deploy" covers all below it */
     struct compose_list publish; /* OLD=NEW, +OFFSET, auto or none */
-    /* The images of the services. With NULL they are not merged in, which still finds nearly all errors. */
+    /* The images of the services. If NULL, their settings are not merged in; the translation still finds nearly all
+     * errors. */
     const struct image_facts *images;
     uint32_t images_n;
     enum compose_building building;
@@ -32,20 +33,20 @@ struct local_mount {
 
 struct translated {
     struct service_spec *specs; /* in the order of the file */
-    struct bundle *bundles;     /* one for each */
+    struct bundle *bundles;     /* one for each spec */
     uint32_t count;
     struct local_mount *local;
-    struct compose_build
-        *builds; /* for the caller to do, one for each image, in the order of the file */
+    /* The builds that the caller must run: one for each image, in the order of the file. */
+    struct compose_build *builds;
     const struct tree *notes; /* a map whose keys are lines for the plan */
 };
 
-/* False: c->errors says why. The result lives in c->mem. */
+/* Returns false with the reasons in c->errors. The result is allocated in c->mem. */
 bool compose_translate(struct translated *ret, struct compose_context *c,
                        const struct compose_project *project,
                        const struct translate_options *options);
 
-/* With "${" escaped, so that a host does not take it for one of Kith's variables. */
+/* Returns `text` with "${" escaped, so that a host does not expand it as one of Kith's variables. */
 struct bytes compose_literal(struct arena *mem, struct bytes text);
 
 #endif

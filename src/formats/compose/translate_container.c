@@ -91,7 +91,7 @@ static void translate_sysctls(struct translation *t, struct container_spec *cont
             (struct pair){bytes_str(item->key), bytes_str(item->text)};
 }
 
-/* As Docker's log drivers read it: 10m is 10,000,000, and so is 10MiB. 0: it is no size. */
+/* Parses a size as Docker's log drivers do: 10m is 10,000,000, and so is 10MiB. Returns 0 if the text is not a size. */
 static double log_file_bytes(const char *text)
 {
     static const char prefixes[] = "kmgtp";

@@ -54,7 +54,7 @@ static bool has_capability(const struct tree *request, const char *name)
     return false;
 }
 
-/* VENDOR/CLASS; NULL: the request does not say. */
+/* Returns the CDI kind, VENDOR/CLASS, or NULL if the request does not determine one. */
 static const char *kind_of(const struct tree *request, bool of_gpus)
 {
     const char *driver = tree_text(request, "driver");

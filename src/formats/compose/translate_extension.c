@@ -1,4 +1,4 @@
-/* x-kith: keys of a service file within a Compose service. src/formats/spec reads them, as if they stood in such a
+/* x-kith: keys of a service file within a Compose service. src/formats/spec parses them as if they were in a service
  * file. */
 #include "formats/compose/translation.h"
 
@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-/* Compose's own keys say the same, and the two would contradict each other. */
+/* Keys that x-kith must not set, because they would conflict with Compose's own keys. */
 static const char *const reserved[] = {"service", "stack",     "run",     "volumes",
                                        "mounts",  "container", "network", "depends_on"};
 
@@ -22,7 +22,7 @@ static struct yaml_node *to_yaml(struct arena *mem, const struct tree *node)
                                           : YAML_TEXT,
         .at = node->at.at,
         .text = bytes_str(node->text),
-        .block = true, /* columns within it moved when variables were substituted */
+        .block = true, /* variable substitution has shifted the columns within the value */
         .plain = node->kind != TREE_TEXT,
         .key = bytes_str(node->key),
         .key_at = node->key_at.at,

@@ -15,7 +15,7 @@ struct mounting {
     struct translation *t;
     struct mount_spec *mounts;
     uint32_t count;
-    struct tree *targets; /* that are taken */
+    struct tree *targets; /* the set of mount targets in use */
     struct bundle_entry *files;
 };
 
@@ -43,7 +43,8 @@ static void pack_from(struct translation *t, struct mount_spec *mount, const cha
     t->result->local = local;
 }
 
-/* A path as part of a volume's name, with dots for slashes. Data are found by this name, so it must never change. */
+/* Converts a path into part of a volume's name, with dots for slashes. Existing data is found by this name, so the
+ * mapping must never change. */
 static const char *name_from_path(struct arena *mem, const char *path)
 {
     char *name = arena_str(mem, bytes_str(path + strspn(path, "/")));
@@ -62,7 +63,7 @@ static const char *name_from_path(struct arena *mem, const char *path)
 
 /* ---- local paths ---- */
 
-/* What follows `directory` in `path`, without a leading slash. NULL: the path is not within it. */
+/* Returns `path` relative to `directory`, or NULL if it is not within that directory. */
 static const char *below(const char *directory, const char *path)
 {
     size_t len = strcmp(directory, "/") == 0 ? 0 : strlen(directory);
@@ -92,7 +93,7 @@ void translate_survey_mounts(struct translation *t)
     }
 }
 
-/* The outermost directory around `path` that becomes a volume; NULL: there is none. */
+/* Returns the outermost directory that contains `path` and becomes a volume, or NULL. */
 static const struct tree *volume_around(const struct translation *t, const char *path)
 {
     const struct tree *outermost = tree_get(t->directories, path);
@@ -104,7 +105,7 @@ static const struct tree *volume_around(const struct translation *t, const char 
     return outermost;
 }
 
-/* The name does not depend on where the project is checked out. */
+/* Returns the volume name for a local directory. It does not depend on where the project is checked out. */
 static const char *directory_volume(const struct translation *t, const struct tree *directory)
 {
     const char *home = interpolate_lookup(&t->project->scope, "HOME"), *rest;
@@ -201,7 +202,7 @@ static bool lends_volumes(const struct translation *t)
     return false;
 }
 
-/* It belongs to the slot, unless another service mounts it by volumes_from. */
+/* An anonymous volume belongs to the slot, unless another service mounts it with volumes_from. */
 static void make_anonymous(struct translation *t, struct mount_spec *mount)
 {
     const char *name = name_from_path(t->mem, arena_str(t->mem, mount->at));
@@ -404,7 +405,7 @@ static void mount_file(struct mounting *m, const char *kind, const struct tree *
     }
 }
 
-/* ---- all of them ---- */
+/* ---- all mounts of a service ---- */
 
 static void mount_image_volumes(struct mounting *m)
 {
@@ -422,8 +423,8 @@ static void settle_state(struct translation *t)
 {
     bool cache = tree_is(t->service, "x-kith.data", "cache");
 
-    if (tree_find(t->service,
-                  "x-kith.data.copies")) /* the peer refuses what they would not cover */
+    /* The daemon rejects data that standby copies would not cover. */
+    if (tree_find(t->service, "x-kith.data.copies"))
         return;
     for (uint32_t i = 0; i < t->spec->container.mounts_n; i++) {
         const struct mount_spec *mount = &t->spec->container.mounts[i];

@@ -114,7 +114,8 @@ static void translate_names(struct translation *t, struct network_spec *network)
 
 /* ---- published ports ---- */
 
-/* By --publish, where OLD=NEW wins over a rule for all ports. Returns a port, 0 for a free one, or UNPUBLISHED. */
+/* Applies --publish, where OLD=NEW wins over a rule for all ports. Returns a port, 0 for any free port, or
+ * UNPUBLISHED. */
 static long remap(struct translation *t, uint32_t port)
 {
     long result = port;
@@ -138,7 +139,7 @@ static long remap(struct translation *t, uint32_t port)
     return result;
 }
 
-/* False: it is not published. */
+/* Returns false if the port is invalid or not published. */
 static bool read_port(struct translation *t, const struct tree *item, struct published_port *ret)
 {
     const char *published = tree_text(item, "published"), *address = tree_text(item, "host_ip");

@@ -1,4 +1,4 @@
-/* What runs in the container: environment, arguments, health check and stop signal. */
+/* The container's process: environment, arguments, health check and stop signal. */
 #include "formats/compose/translation.h"
 
 #include "formats/spec/signals.h"
@@ -26,7 +26,7 @@ static void translate_environment(struct translation *t)
     struct bundle_entry *env = arena_array(t->mem, tree_count(all), sizeof(*env));
 
     TREE_EACH (item, all) {
-        if (item->kind == TREE_NULL) /* only named, and not set where the deploy runs */
+        if (item->kind == TREE_NULL) /* listed without a value, and unset where the deploy runs */
             continue;
         if (strchr(item->key, '=') || strlen(item->key) > BUNDLE_ENTRY_NAME_MAX ||
             strlen(item->text) > BUNDLE_ENTRY_VALUE_MAX)
@@ -64,7 +64,8 @@ static void translate_arguments(struct translation *t)
     t->spec->container.arguments = !entrypoint && b->command_n;
 }
 
-/* `test` is CMD, CMD-SHELL or NONE, and its words. Returns the number of arguments. */
+/* Builds a health check's argv from `test`, which starts with CMD, CMD-SHELL or NONE. Returns the number of
+ * arguments. */
 static uint32_t check_arguments(struct arena *mem, const struct bytes *test, uint32_t test_n,
                                 struct bytes **ret)
 {
@@ -129,7 +130,7 @@ static void translate_healthcheck(struct translation *t)
         translation_note(t, "the check under x-kith replaces its healthcheck");
         return;
     }
-    if (test_n) { /* it often has a password from .env */
+    if (test_n) { /* seal the command: it often has a password from .env */
         t->bundle->healthcheck = argv;
         t->bundle->healthcheck_n = argv_n;
         argv = arena_alloc(t->mem, sizeof(*argv));

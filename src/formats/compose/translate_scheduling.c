@@ -12,7 +12,7 @@
 #define ROLLBACK_MS    300000u
 #define RETRIES_PER_MS (7u * 24 * 3600 * 1000) /* Docker counts retries without a window */
 
-/* Docker's: it doubles from 100 ms up to a minute. */
+/* Docker's restart backoff, which doubles from 100 ms up to a minute. */
 static const uint32_t backoff_ms[] = {100,  200,   400,   800,   1600, 3200,
                                       6400, 12800, 25600, 51200, 60000};
 
@@ -21,7 +21,7 @@ static const struct tree *either(const struct tree *service, const char *path, c
     return tree_find(service, path) ? tree_find(service, path) : tree_find(service, other);
 }
 
-/* The value times `unit`, within 0 and `max`. Negative values mean unlimited, which is 0 here. */
+/* Returns the value times `unit`, clamped to 0..max. Negative values mean unlimited, which is 0 here. */
 static uint64_t amount(const struct tree *node, double unit, uint64_t max)
 {
     double value = node ? strtod(node->text, NULL) * unit + 0.5 : 0;
@@ -160,7 +160,7 @@ static void translate_update(struct translation *t, const struct tree *update)
     }
     if (tree_get(update, "failure_action") && !tree_is(update, "failure_action", "rollback"))
         t->spec->rollback_ms = UINT32_MAX;
-    else if (startup_ms > ROLLBACK_MS) /* its health check allows it longer to start */
+    else if (startup_ms > ROLLBACK_MS) /* the health check allows a longer startup */
         t->spec->rollback_ms = startup_ms < UINT32_MAX ? (uint32_t)startup_ms : UINT32_MAX;
 }
 

@@ -1,6 +1,6 @@
 #ifndef KITH_COMPOSE_TRANSLATION_H
 #define KITH_COMPOSE_TRANSLATION_H
-/* What the files translate*.c share. Each fills in a part of the current service. */
+/* Declarations shared by the translate*.c files, each of which fills in a part of the current service. */
 #include "formats/compose/translate.h"
 
 struct translation {
@@ -10,8 +10,9 @@ struct translation {
     const struct translate_options *options;
     struct translated *result;
     struct tree *notes;
-    struct tree *directories; /* local paths that are mounted, and whether any mount is writable */
-    bool *remapped;           /* for each of options->publish: it has matched a port */
+    /* Local bind sources that become volumes: writable directories and absent paths. */
+    struct tree *directories;
+    bool *remapped; /* for each of options->publish: it has matched a port */
 
     const struct tree *service; /* NULL: a top-level key is being read */
     struct service_spec *spec;
@@ -24,25 +25,25 @@ bool translation_is_ignored(const struct translation *t, const char *key);
 /* Reports that `node`, the value of `key`, cannot be honoured: an error, or a note if the key is ignored. */
 void translation_refuse(struct translation *t, const struct tree *node, const char *key,
                         const char *format, ...) __attribute__((format(printf, 4, 5), nonnull(4)));
-/* A line of the plan, about the current service. */
+/* Adds a note about the current service to the deploy's plan. */
 void translation_note(struct translation *t, const char *format, ...)
     __attribute__((format(printf, 2, 3), nonnull(2)));
 
 struct bytes translation_full_name(const struct translation *t, const char *service);
 /* The specification of a service of the project; NULL: it is not active. */
 struct service_spec *translation_spec_of(const struct translation *t, const char *service);
-/* The texts of a list, which may be NULL. */
+/* Returns the strings of `list`, which may be NULL. */
 const struct bytes *translation_texts(struct arena *mem, const struct tree *list, uint32_t *ret_n);
 /* The duration at a path in milliseconds, rounded up; `otherwise` if it is absent. */
 uint32_t translation_ms(const struct tree *map, const char *path, uint32_t otherwise);
 
-/* `build` and pull_policy, once the container has the name of its `image`. */
+/* `build` and pull_policy. The container's image must already be set from the key `image`. */
 void translate_build(struct translation *t);
 /* Environment, arguments, health check and stop signal. */
 void translate_process(struct translation *t);
 /* Replicas, resources, restart policy, placement, updates and dependencies. */
 void translate_scheduling(struct translation *t);
-/* Of that, what `kith import compose` uses too: replicas and resources. */
+/* Replicas and resources: the part of translate_scheduling() that `kith import compose` uses too. */
 void translate_resources(const struct tree *service, struct service_spec *spec);
 /* Kernel settings and privileges. */
 void translate_container(struct translation *t);
@@ -50,9 +51,9 @@ void translate_devices(struct translation *t);
 void translate_network(struct translation *t);
 /* Fills t->directories, before the first translate_mounts(). */
 void translate_survey_mounts(struct translation *t);
-/* After the services that `volumes_from` names. */
+/* The services that `volumes_from` names must already be translated. */
 void translate_mounts(struct translation *t);
-/* x-kith, last of all. */
+/* x-kith. Must run last. */
 void translate_extension(struct translation *t);
 
 #endif
