@@ -13,7 +13,7 @@ struct flag_counted {
     uint32_t step, arms_n;
     struct flag_tally arms[FLAG_ARMS];
     bool unwritten;
-    kith_time write_us, fade_us; /* not before */
+    kith_time write_us, fade_us; /* earliest times for the next write and decay */
 };
 
 static void drop(struct flag_counted **at)
@@ -30,7 +30,7 @@ void flag_reports_deinit(struct flag_reports *r)
         drop(&r->first);
 }
 
-/* Where it is, or would be added. */
+/* Returns the link that points to the flag's entry, or the end of the list. */
 static struct flag_counted **find(struct flag_reports *r, struct bytes name)
 {
     struct flag_counted **at = &r->first;
@@ -112,7 +112,7 @@ static void write_row(struct flag_counted *one, struct context *c, struct turn *
 
 /* ---- counting ---- */
 
-/* Goes on from this host's row, if the daemon was started again during this step. */
+/* Resumes from this host's row if the daemon was restarted during this step. */
 static struct flag_counted *begin(const struct context *c, const struct turn *t,
                                   const struct flag_state *flag)
 {
@@ -157,7 +157,7 @@ uint32_t flag_reports_count(struct flag_reports *r, const struct context *c, con
     return counted;
 }
 
-/* All arms or none, so that each stays about the same time. */
+/* Halves all arms or none, so that they cover the same period. */
 static void fade(struct flag_counted *one, kith_time now_us)
 {
     one->fade_us = now_us + FLAG_REPORTS_FADE;

@@ -13,28 +13,29 @@
 #define FLAG_REPORTS_APART KITH_SEC
 #define FLAG_REPORTS_PER_HOST                                                                      \
     (50 * KITH_MS) /* all hosts together write 20 rows a second for a flag */
-/* So often the requests of a busy trial are halved: a good day must not hide a bad minute. */
+/* The request counts of a busy canary are halved this often, so that a long healthy history cannot hide recent
+ * errors. */
 #define FLAG_REPORTS_FADE (5 * KITH_MIN)
-#define FLAG_REPORTS_BUSY 4000u /* requests in each arm */
+#define FLAG_REPORTS_BUSY 4000u /* requests in each arm (variant) */
 
 struct flag_counted;
 
-struct flag_reports { /* a zeroed one is valid and empty */
+struct flag_reports { /* valid and empty when zeroed */
     struct flag_counted *first;
 };
 
 void flag_reports_deinit(struct flag_reports *r);
 
-/* Returns how many were about users of a running trial. */
+/* Counts the reports. Returns how many concerned users of a running canary. */
 uint32_t flag_reports_count(struct flag_reports *r, const struct context *c, const struct turn *t,
                             const struct flag_state *flag, const struct report_flag *request);
-/* About once a second. */
+/* Writes the counts that are due. Call about once a second. */
 void flag_reports_look(struct flag_reports *r, struct context *c, struct turn *t);
-/* The flag has changed: what was counted for an earlier step or trial goes. `flag` NULL: it was removed. */
+/* Discards the counts of an earlier step or canary after a flag has changed. `flag` is NULL if it was removed. */
 void flag_reports_changed(struct flag_reports *r, struct context *c, struct turn *t,
                           struct bytes name, const struct flag_state *flag);
 
-/* Of all hosts, as their rows say. */
+/* Adds up the rows of all hosts. */
 void flag_reports_sum(const struct context *c, const struct turn *t, const struct flag_state *flag,
                       struct flag_tally ret[FLAG_ARMS]);
 

@@ -24,7 +24,7 @@ static void say_done(struct request *r, const char *text, uint64_t wait)
     buf_deinit(&out);
 }
 
-/* False: there is none, which was answered. */
+/* Replies with an error and returns false if the flag does not exist. */
 static bool need(struct request *r, struct bytes name, struct flag_state *ret)
 {
     if (flag_rows_get(r->t->state, name, ret, &r->mem))
@@ -70,7 +70,7 @@ static bool same_trial(const struct flag_spec *a, const struct flag_spec *b)
     struct flag_spec x = {.name = a->name, .kind = a->kind, .value = a->value, .trial = a->trial};
     struct flag_spec y = {.name = b->name, .kind = b->kind, .value = b->value, .trial = b->trial};
 
-    /* How long steps take may be changed on the way. */
+    /* The time and the number of reports per step may change during a rollout. */
     x.trial.every_ms = y.trial.every_ms;
     x.trial.reports = y.trial.reports;
     return same_spec(&x, &y);
@@ -86,7 +86,7 @@ static void remove_trials(struct request *r, struct bytes name)
         (void)state_delete(state, TABLE_ID_FLAG, row->key, FLAG_MAJOR_REMOVED);
 }
 
-/* As state_put(); *changed is counted up. */
+/* Returns the result of state_put(). Increments *changed if the flag changes. */
 static int put_one(struct request *r, const struct flag_spec *spec, bool anew, uint32_t *changed)
 {
     struct flag_row row = {.spec = *spec,
@@ -113,7 +113,7 @@ static int put_one(struct request *r, const struct flag_spec *spec, bool anew, u
     return flag_arms(spec) ? flag_rollouts_step(r->t, &row, /* step= */ 0) : 0;
 }
 
-/* NULL, or why none of them is put. */
+/* Returns NULL, or the reason for rejecting the whole request. */
 static const char *vet(struct request *r, const struct put_flags *request)
 {
     uint32_t count = count_flags(r->t);
@@ -179,7 +179,7 @@ static void drop(struct request *r, const struct drop_flag *request)
              state_unstored(r->t->state));
 }
 
-/* ---- questions and reports ---- */
+/* ---- queries and reports ---- */
 
 static struct flag_info info_of(struct request *r, const struct flag_state *flag)
 {

@@ -8,7 +8,7 @@
 
 #define FLAG_REQUESTS_FLAGS_MAX 1024u
 
-/* put_flags, drop_flag, get_flags or report_flag, of somebody who may. */
+/* Handles put_flags, drop_flag, get_flags or report_flag. The request is already authorized. */
 void flag_requests_receive(struct flag_reports *reports, struct context *c, struct turn *t,
                            const struct incoming *in);
 

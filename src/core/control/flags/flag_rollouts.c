@@ -36,7 +36,7 @@ int flag_rollouts_step(struct turn *t, const struct flag_row *flag, uint32_t ste
                                        .since_ms = t->wall_us / KITH_MS});
 }
 
-/* Withdraws the trial if this arm does worse than the first. */
+/* Withdraws the canary if this arm (variant) performs worse than arm 0, the control. */
 static enum flag_verdict guard(struct turn *t, const struct flag_state *flag,
                                const struct flag_tally *arms, uint32_t arm)
 {
@@ -76,7 +76,7 @@ static void judge(const struct context *c, struct turn *t, const struct flag_sta
         (void)flag_rollouts_step(t, &flag->row, flag->progress.step + 1);
 }
 
-/* False: the key is not that of a trial. */
+/* Parses the id of a canary's round from its key. Returns false for other keys. */
 static bool round_of(struct bytes key, struct ulid *ret)
 {
     return bytes_starts(key, bytes_str(FLAG_ROWS_TRIAL)) && key.len > ROUND_TEXT &&

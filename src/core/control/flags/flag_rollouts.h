@@ -1,21 +1,19 @@
 #ifndef KITH_CONTROL_FLAG_ROLLOUTS_H
 #define KITH_CONTROL_FLAG_ROLLOUTS_H
 /*
- * Advances rollouts and experiments. One host, chosen as a service's coordinator is, decides for each from the reports
- * of all hosts:
+ * Advances rollouts and experiments. One host, chosen like a service's coordinator, decides for each from the reports
+ * of all hosts. If a value performs worse (core/flags/flag_guard.h), the canary is withdrawn on all hosts. If a step
+ * has run long enough, with enough reports and a clear result, the next step starts.
  *
- *   a value does worse (core/flags/flag_guard.h)                         the canary is withdrawn on all hosts
- *   a step has had its time and its reports, with a clear result    the next step starts
- *
- * During a partition each side decides from what it sees. Afterwards a withdrawal on either side wins
+ * During a partition each side decides from its own data. Afterwards a withdrawal on either side wins
  * (catalog/flag_rows.h).
  */
 #include "core/control/flags/flag_reports.h"
 
-/* Writes the row of the flag's trial as being at this step. As state_put(). */
+/* Moves the flag's canary to `step`. Returns the result of state_put(). */
 int flag_rollouts_step(struct turn *t, const struct flag_row *flag, uint32_t step);
 
-/* About once a second. */
+/* Evaluates the running canaries that this host coordinates. Call about once a second. */
 void flag_rollouts_look(struct context *c, struct turn *t);
 
 /* A row of table flag changed. */

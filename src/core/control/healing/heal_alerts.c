@@ -17,7 +17,7 @@ static const struct heal_flow *flow_of(const struct flow_set *flows, struct byte
     return NULL;
 }
 
-/* The part of a series that stands behind so many slashes; empty: there is none. */
+/* Returns component `number` (from 0) of a slash-separated series name; empty if there is none. */
 static struct bytes part_of(struct bytes series, unsigned number)
 {
     struct bytes rest = series;
@@ -34,7 +34,7 @@ static struct bytes part_of(struct bytes series, unsigned number)
     }
 }
 
-/* Of instance/SERVICE/SLOT/FIGURE: whose slot it is about, so that steps for slots are possible. */
+/* For a series instance/SERVICE/SLOT/METRIC, sets the row's service and slot, which restart and move steps need. */
 static void name_slot(struct heal_look *l, struct bytes series, struct heal_row *ret)
 {
     const struct catalog *c = &l->c->context.catalog;
@@ -57,7 +57,7 @@ static void name_slot(struct heal_look *l, struct bytes series, struct heal_row 
     }
 }
 
-/* Members that are there and take work. */
+/* Counts the members that are alive and not drained. */
 static uint32_t in_use(const struct context *c)
 {
     uint32_t n = 0;
@@ -68,7 +68,7 @@ static uint32_t in_use(const struct context *c)
     return n;
 }
 
-/* A lost host is replaced once as many are in use as were with it, whatever becomes of that one. */
+/* A lost host counts as replaced once the number of usable hosts has recovered, even if that host never returns. */
 static void look_at_gone(const struct heal_look *l, const struct heal *known, struct patient *p)
 {
     uint32_t now = in_use(&l->c->context);
@@ -78,7 +78,7 @@ static void look_at_gone(const struct heal_look *l, const struct heal *known, st
         p->sight = (struct heal_sight){.how = HEAL_HEALTHY};
 }
 
-/* A lost host is being replaced: that brings room. */
+/* Whether a lost host is being replaced, which will add capacity. */
 static bool host_comes(const struct heal_look *l)
 {
     uint32_t i = 0;

@@ -9,7 +9,7 @@
 #define MIN_MS       (60u * 1000)
 #define HOUR_MS      (60 * MIN_MS)
 
-/* It starts at once on the other host, and the file of a program that is broken there may be whole here. */
+/* On another host the instance starts without backoff, and a corrupt program file may be intact there. */
 static const struct heal_step crashes[] = {
     {.action = HEAL_ACTION_MOVE, .within_ms = MIN_MS},
     {.action = HEAL_ACTION_MOVE, .within_ms = 2 * MIN_MS},
@@ -18,7 +18,7 @@ static const struct heal_step hangs[] = {
     {.action = HEAL_ACTION_RESTART, .within_ms = MIN_MS},
     {.action = HEAL_ACTION_FRESH, .within_ms = MIN_MS},
     {.action = HEAL_ACTION_MOVE, .within_ms = MIN_MS},
-    {.action = HEAL_ACTION_MOVE, .within_ms = MIN_MS}, /* the other host may be as bad */
+    {.action = HEAL_ACTION_MOVE, .within_ms = MIN_MS}, /* the second host may be faulty too */
     {.action = HEAL_ACTION_RESTART, .within_ms = 2 * MIN_MS},
 };
 static const struct heal_step unreachable[] = {
@@ -33,7 +33,7 @@ static const struct heal_step stale[] = {
 };
 static const struct heal_step bad_host[] = {{.action = HEAL_ACTION_REST, .within_ms = MIN_MS}};
 
-/* Rotated logs and unused images are fetched again; for more there is the host's own program. */
+/* Cleaning removes only rotated logs and unused images. Anything more is left to the host's hook. */
 static const struct heal_step disk[] = {
     {.action = HEAL_ACTION_CLEAN, .within_ms = 3 * MIN_MS},
     {.action = HEAL_ACTION_HOOK, .within_ms = 10 * MIN_MS},

@@ -9,21 +9,21 @@
 
 #define HEAL_KEY_FLOWS "flows"
 
-struct flow_set { /* a zeroed one has nothing; free it by flows_deinit() */
+struct flow_set { /* empty when zeroed; free with flows_deinit() */
     struct arena mem;
     const struct heal_flow *flows;
-    uint32_t flows_n, put_n; /* so many of them were put: the first ones */
+    uint32_t flows_n, put_n; /* the first applied_n flows are the user's */
     bool on;
 };
 
-/* Those that are there without a file. */
+/* Returns the built-in workflows. */
 const struct heal_flow *flows_ready(uint32_t *ret_n);
 
-/* Anew, out of the row. */
+/* Reloads the set from its row. Without a row the set is empty and off. */
 void flows_load(struct flow_set *f, const struct state *state);
 void flows_deinit(struct flow_set *f);
 
-/* The first that is not off; NULL: nothing is done about that. */
+/* Returns the first enabled workflow for this kind of problem, or NULL. */
 const struct heal_flow *flows_for(const struct flow_set *f, enum heal_trouble trouble);
 const struct heal_flow *flows_named(const struct flow_set *f, struct bytes name);
 

@@ -3,7 +3,7 @@
 
 static const struct ulid cluster;
 
-/* This slot got well by leaving a host. */
+/* Whether the row is of a slot that a move to another host fixed within HEALING_SPAN. */
 static bool left_badly(const struct heal_look *l, const struct heal_row *row)
 {
     const struct heal_try *last = row->tries_n ? &row->tries[row->tries_n - 1] : NULL;

@@ -10,27 +10,28 @@ struct heal_look {
     struct turn *t;
     struct arena mem;
     int64_t now_ms;
-    struct heal *rows; /* by id */
+    struct heal *rows; /* sorted by id */
     uint32_t rows_n;
 };
 
-/* Something that has a row, or is to have one. */
+/* A slot, host or alert that has a remediation row, or may need one. */
 struct patient {
-    uint64_t id;           /* of its row */
-    struct heal_row names; /* subject, whose it is, where, and what is wrong */
+    uint64_t id; /* of its row */
+    /* Identifies the problem: subject, service, slot, host and description. */
+    struct heal_row names;
     struct heal_sight sight;
-    const struct heal_flow
-        *flow; /* for what is wrong with it; NULL: nothing is, or nothing is done about that */
+    /* The workflow for the problem. NULL if there is no problem, or no workflow for it. */
+    const struct heal_flow *flow;
 };
 
-/* Its row begins, goes on or ends. */
+/* Starts, continues or closes the target's remediation. */
 void heal_look_at(struct heal_look *l, const struct patient *p);
 
-/* Slots of the services that this host decides for. */
+/* Checks the slots of the services that this host coordinates. */
 void heal_slots(struct heal_look *l);
-/* Hosts, when this host decides about them. */
+/* Checks all hosts, if this host coordinates their remediation. */
 void heal_hosts(struct heal_look *l);
-/* What an alert is about that this host judges. */
+/* Checks the alerts that this host evaluates. */
 void heal_alerts(struct heal_look *l);
 
 #endif

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-/* The last step of this time; NULL: none was taken yet. */
+/* Returns the last step of the current remediation, or NULL if none has run yet. */
 static const struct heal_try *last_try(const struct heal_row *row)
 {
     const struct heal_try *last = row->tries_n ? &row->tries[row->tries_n - 1] : NULL;
@@ -40,7 +40,7 @@ static enum heal_next end(struct heal_row *row, int64_t now_ms)
     return HEAL_TELLS;
 }
 
-/* The step before has its time to help. */
+/* Whether the previous step still has time to take effect. */
 static bool is_given_time(const struct heal_flow *flow, const struct heal_row *row, int64_t now_ms)
 {
     const struct heal_try *last = last_try(row);

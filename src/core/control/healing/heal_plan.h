@@ -2,46 +2,48 @@
 #define KITH_CONTROL_HEAL_PLAN_H
 /*
  * Plans the remediation of one problem: the steps of its workflow in order, each with time to take effect. Pure: the
- * same row, observation and time give the same result, so any host can continue what another one started.
+ * same row, observation and time give the same result, so any host can continue another host's remediation.
  *
- *   unhealthy --> step --> healthy for HEAL_SETTLE: fixed
- *                      --> still unhealthy at its timeout: the next step; after the last one: failed, with an alert
+ * After a step, a target that stays healthy for HEAL_SETTLE_MS is fixed. If it is still unhealthy at the step's
+ * timeout, the next step follows. After the last step the remediation has failed, which raises an alert.
  *
- * A problem that returns within HEAL_LASTS starts at the step after the one that fixed it. After HEAL_AGAIN, all steps
- * of a failed remediation are tried again. Each workflow has a cluster-wide budget of steps: many simultaneous problems
- * have a common cause, so most are left alone.
+ * A problem that returns within HEAL_RELAPSE_MS starts at the step after the one that fixed it. After HEAL_RETRY_MS,
+ * all steps of a failed remediation are tried again. Each workflow has a cluster-wide budget of steps: many
+ * simultaneous problems have a common cause, so most are left alone.
  */
 #include "core/wire/gen/heal.h"
 
 #include <stdbool.h>
 
-#define HEAL_SETTLE_MS (20 * 1000)      /* well for so long: it is */
-#define HEAL_LASTS_MS  (60 * 60 * 1000) /* and still so long after a step: that one did help */
-#define HEAL_AGAIN_MS  (30 * 60 * 1000) /* after the last step */
+#define HEAL_SETTLE_MS (20 * 1000)
+#define HEAL_LASTS_MS  (60 * 60 * 1000)
+#define HEAL_AGAIN_MS  (30 * 60 * 1000) /* counted from the last step */
 
-struct heal_sight { /* how it is, as far as is known here */
+struct heal_sight { /* the target's health as observed by this host */
     enum { HEAL_UNSURE, HEAL_UNHEALTHY, HEAL_HEALTHY } how;
-    int64_t since_ms; /* HEAL_HEALTHY: since then */
-    bool waits;       /* what it relies on is ill itself, and comes first */
+    int64_t since_ms; /* for HEAL_HEALTHY: healthy since then */
+    bool waits;       /* a dependency is unhealthy and must recover first */
 };
 
 enum heal_next {
-    HEAL_STAYS, /* nothing is to be done now */
-    HEAL_TELLS, /* the row says something else now */
-    HEAL_ACTS,  /* the step row->step is to be taken, if heal_took() is told of it */
+    HEAL_STAYS,
+    HEAL_TELLS, /* the row has changed and must be stored */
+    HEAL_ACTS,  /* run step row->step, then call heal_record_step() */
 };
 
-/* It went wrong. `row` is what was there of it, or zeroed but for what names it. */
+/* Starts a remediation. `row` is the target's previous row, or is zeroed except for the fields that identify the
+ * problem. */
 void heal_begin(struct heal_row *row, const struct heal_flow *flow, int64_t now_ms);
 
-/* `spent`: steps that its flow took, by heal_spent(). */
+/* `spent` is the sum of heal_spent() over all rows. */
 enum heal_next heal_decide(const struct heal_flow *flow, struct heal_row *row,
                            const struct heal_sight *sight, uint32_t spent, int64_t now_ms);
 
-/* The step was taken, or refused, as `try` says. `room` is for its tries: HEAL_ROW_TRIES_MAX_ITEMS. */
+/* Appends an executed or refused step to the row. `storage` becomes row->tries, and must hold
+ * HEAL_ROW_TRIES_MAX_ITEMS entries. */
 void heal_took(struct heal_row *row, const struct heal_try *try, struct heal_try *room);
 
-/* Steps of a flow in this row that count for its budget now. */
+/* Returns how many steps in this row currently count against the workflow's budget. */
 uint32_t heal_spent(const struct heal_flow *flow, const struct heal_row *row, int64_t now_ms);
 
 #endif

@@ -11,14 +11,15 @@
 
 #include <stdlib.h>
 
-/* ---- what was done ---- */
+/* ---- history ---- */
 
 static const char *action_text(uint32_t action)
 {
     return action <= HEAL_ACTION_SPARE ? heal_action_name((enum heal_action)action) : "something";
 }
 
-/* "after 20s: restart, web/0 restarts on h2". Those of earlier times are left out. */
+/* Formats one line per step, such as "after 20s: restart: web/0 restarts on h2". Omits the steps of earlier
+ * remediations. Returns the number of lines. */
 static uint32_t tried(const struct heal_row *row, struct bytes *ret, struct arena *mem)
 {
     uint32_t n = 0;
@@ -58,7 +59,7 @@ static struct heal_info info_of(const struct heal *one, struct arena *mem)
     };
 }
 
-/* What lasts first, and the latest of these. */
+/* Open remediations first, then newest first. */
 static int by_time(const void *a, const void *b)
 {
     const struct heal_info *x = a, *y = b;
@@ -156,7 +157,7 @@ void heal_answer_flows(struct turn *t, const struct incoming *in)
     flows_deinit(&set);
 }
 
-/* Of what whoever writes YAML cannot get wrong, but a program can. */
+/* Catches errors that the YAML parser prevents but an API client can make. Returns a message, or NULL. */
 static const char *what_is_wrong(const struct heal_flows *flows)
 {
     for (uint32_t i = 0; i < flows->flows_n; i++) {
@@ -173,7 +174,6 @@ static const char *what_is_wrong(const struct heal_flows *flows)
     return NULL;
 }
 
-/* What was changed, and how it is now. */
 static struct bytes said_of(const struct put_heal_flows *request, struct arena *mem)
 {
     const struct heal_flows *flows = &request->flows;

@@ -1,16 +1,17 @@
 #ifndef KITH_CONTROL_HEAL_REQUESTS_H
 #define KITH_CONTROL_HEAL_REQUESTS_H
-/* Client requests about healing: what was done, and what would be. */
+/* Handles client requests about auto-remediation: its history and its workflows. */
 #include "core/state/turn.h"
 
 struct context;
 
-#define HEAL_TOLD_MS (24 * 3600 * 1000) /* `kith why` speaks of what is over for so long */
+#define HEAL_TOLD_MS (24 * 3600 * 1000) /* `kith why` shows a finished remediation this long */
 
 void heal_answer(struct turn *t, const struct incoming *in);       /* get_heals */
 void heal_answer_flows(struct turn *t, const struct incoming *in); /* get_heal_flows */
 void heal_put_flows(struct context *c, struct turn *t, const struct incoming *in);
-/* What was tried about a service, for `kith why`: lines, up to `max`, in mem. Returns how many. */
+/* Describes a service's remediations for `kith why`, in up to `max` lines allocated in mem. Returns the number of
+ * lines. */
 uint32_t heal_explain(const struct turn *t, const struct ulid *service, struct bytes *lines,
                       uint32_t max, struct arena *mem);
 

@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-/* What it relies on is not there: that is to be mended first, and will do. */
+/* Whether a dependency has no healthy instance. Fixing the dependency comes first, and should fix this service too. */
 static bool relies_on_ill(const struct catalog *c, const struct service_spec *spec)
 {
     const struct bytes *names[] = {spec->needs, spec->wants};
@@ -22,7 +22,7 @@ static bool relies_on_ill(const struct catalog *c, const struct service_spec *sp
     return false;
 }
 
-/* SERVICE/0, or of a service on every host SERVICE/HOST. */
+/* SERVICE/0, or SERVICE/HOST for a service that runs on every host. */
 static struct bytes subject_of(const struct catalog *c, const struct service *s,
                                const struct slot *slot, struct arena *mem)
 {
@@ -67,7 +67,7 @@ static struct slot_now now_of(const struct catalog *c, const struct service *s,
                                       (!is_well(c, i) && relies_on_ill(c, service_spec(c, s)))};
 }
 
-/* The more special flow, unless somebody has put that off. */
+/* Prefers the workflow for the specific problem if `is_specific`, unless it is disabled. */
 static const struct heal_flow *flow_of(const struct heal_look *l, bool special,
                                        enum heal_trouble more, enum heal_trouble less)
 {
@@ -90,7 +90,7 @@ static const struct heal_flow *flow_for(const struct heal_look *l, const struct 
     return flow && slot_watch_hangs(w, for_us, l->t->now_us) ? flow : NULL;
 }
 
-/* In its host's words. */
+/* Uses the reason that the instance's host reported. */
 static struct bytes what_is_wrong(struct heal_look *l, const struct placement *p,
                                   const struct instance_row *says)
 {
@@ -133,7 +133,7 @@ static struct patient patient_of(struct heal_look *l, const struct service *s,
     return ret;
 }
 
-/* Something about it lasts. */
+/* Whether the slot has an open remediation. */
 static bool is_open(const struct heal_look *l, const struct service *s, const struct slot *slot)
 {
     for (uint32_t k = 0; k < l->rows_n; k++) {
@@ -146,7 +146,7 @@ static bool is_open(const struct heal_look *l, const struct service *s, const st
     return false;
 }
 
-/* What ended by itself since the look before. */
+/* Counts the unexpected exits since the last pass. */
 static void take_ends(struct heal_look *l)
 {
     struct ends *ends = &l->c->context.ends;
@@ -155,7 +155,7 @@ static void take_ends(struct heal_look *l)
     for (uint32_t k = 0; k < ends->count; k++) {
         const struct instance *i = catalog_instance(c, &ends->node[k], &ends->instance[k]);
 
-        /* One that failed for good has lost its slot to another host by now: that is the slot's trouble, too. */
+        /* A failed instance may already have lost its slot to another host. Its exit still counts against the slot. */
         if (!i || (!instance_placed(c, i) && i->state != INSTANCE_STATE_FAILED) ||
             !place_coordinates(c, &i->service->id))
             continue;
@@ -167,7 +167,7 @@ static void take_ends(struct heal_look *l)
     ends->count = 0;
 }
 
-struct patients { /* steps change placements: they are taken once all were looked at */
+struct patients { /* collected before any step runs, because steps change placements */
     struct patient *items;
     uint32_t count;
 };

@@ -18,7 +18,7 @@ static void refuse(struct heal_try *ret, const char *why)
     ret->text = bytes_str(why);
 }
 
-/* As a person would, with the reason. */
+/* Submits a command as a user would, and copies its verdict to *ret. */
 static void command(struct control *c, struct turn *t, struct change *request, struct heal_try *ret,
                     struct arena *mem)
 {
@@ -77,7 +77,7 @@ static void take_slot(struct control *c, struct turn *t, enum heal_action action
     command(c, t, &request, ret, mem);
 }
 
-/* Its host gets no new work; what it has stays there. */
+/* The host gets no new instances that could run elsewhere. Its current instances stay. */
 static void take_rest(struct control *c, struct turn *t, const struct heal_row *about,
                       struct heal_try *ret, struct arena *mem)
 {
@@ -93,7 +93,7 @@ static void take_rest(struct control *c, struct turn *t, const struct heal_row *
     row = (struct heal_rest_row){.until_ms = (t->wall_us + for_us) / KITH_MS,
                                  .why = wire_text_clip(about->text, HEAL_REST_ROW_WHY_MAX),
                                  .times = times + 1};
-    /* It is remembered for as long again: a host that is as bad after it rests longer. */
+    /* The row lives twice as long as the quarantine, so that a host that fails again is quarantined longer. */
     if (alert_row_put(t, key, &heal_rest_row_struct, &row, 2 * for_us) != 0) {
         refuse(ret, "this host cannot store the change now");
         return;
@@ -105,7 +105,7 @@ static void take_rest(struct control *c, struct turn *t, const struct heal_row *
     buf_deinit(&lasts);
 }
 
-/* Members that are drained and say `spare` in a tag are kept for this. */
+/* A spare is a live, drained member with the tag `spare`. */
 static bool is_spare(const struct context *c, const struct member *m)
 {
     bool tagged = false;
@@ -132,7 +132,7 @@ static void take_spare(struct control *c, struct turn *t, struct heal_try *ret, 
     command(c, t, &request, ret, mem);
 }
 
-/* By a program beside this daemon, which says how it went when it has ended. */
+/* Runs the step in a helper program on this host, which reports its result when it exits. */
 static void take_own(struct turn *t, const struct heal_step *step, const struct heal_row *about,
                      struct heal_try *ret, uint64_t *ret_number)
 {

@@ -9,11 +9,12 @@
 struct control;
 struct turn;
 
-#define HEAL_REST_MS (60 * 60 * 1000) /* a host rests so long, and twice as long each time; */
-#define HEAL_RESTS   5u               /* so many times */
+#define HEAL_REST_MS (60 * 60 * 1000) /* a host's first quarantine; each repeat doubles it */
+#define HEAL_RESTS   5u
 
-/* *ret: what was done, its text in mem. A step of this host's own goes on after that: healing_remediated() hears of its
- * end, by the number in *ret_number; 0: it is done. */
+/* Runs a step and describes the result in *ret, with its text in mem. A local step (clean or hook) completes
+ * asynchronously, and healing_remediated() then receives the number in *ret_number. For other steps that number is
+ * 0. */
 void heal_step_take(struct control *c, struct turn *t, const struct heal_step *step,
                     const struct heal_row *about, struct heal_try *ret, uint64_t *ret_number,
                     struct arena *mem);

@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-#define NEWS_MS 60000 /* what changed before is no news, but was learnt late */
+#define NEWS_MS 60000 /* an older change was received late, and causes no event */
 
 void healing_deinit(struct healing *h)
 {
@@ -15,7 +15,7 @@ void healing_deinit(struct healing *h)
     slot_watches_deinit(&h->watches);
 }
 
-/* ---- one that went wrong ---- */
+/* ---- one remediation ---- */
 
 static uint32_t spent(const struct heal_look *l, const struct heal_flow *flow)
 {
@@ -26,7 +26,7 @@ static uint32_t spent(const struct heal_look *l, const struct heal_flow *flow)
     return ret;
 }
 
-/* The oldest makes room: its end is heard of by nobody then, and its time passes. */
+/* Evicts the oldest entry. Its result is then ignored, and its step times out. */
 static void remember(struct healing *h, uint64_t number, uint64_t heal)
 {
     if (!number)
@@ -60,7 +60,7 @@ void healing_remediated(struct control *c, struct turn *t, const struct event_re
     arena_deinit(&mem);
 }
 
-/* Takes steps until one has its time: what is refused takes none. */
+/* Runs steps until one needs time to take effect. After a refused step the next follows immediately. */
 static void go_on(struct heal_look *l, struct heal *one, const struct heal_flow *flow,
                   const struct heal_sight *sight, bool told)
 {
@@ -102,13 +102,13 @@ void heal_look_at(struct heal_look *l, const struct patient *p)
         one->row = names;
         heal_begin(&one->row, flow, l->now_ms);
     } else if (p->sight.how == HEAL_UNHEALTHY) {
-        one->row.node = p->names.node; /* where it is by now */
+        one->row.node = p->names.node; /* the slot may have moved */
         one->row.text = p->names.text;
     }
     go_on(l, one, flow, &p->sight, begins);
 }
 
-/* People took its flow away, or the rule of its alert: nobody looks at it any more. */
+/* Whether a user removed or disabled the workflow, or removed the alert's rule. Nothing else would close the row. */
 static bool is_void(const struct heal_look *l, const struct heal *one, const struct alert *alerts,
                     uint32_t alerts_n)
 {
@@ -122,7 +122,7 @@ static bool is_void(const struct heal_look *l, const struct heal *one, const str
     return i == alerts_n && l->now_ms - one->row.since_ms > NEWS_MS;
 }
 
-/* Of a service or slot that is wanted no more nothing is left to be mended. */
+/* Closes the remediations that are obsolete, or whose service or slot is no longer wanted. */
 static void end_unwanted(struct heal_look *l)
 {
     const struct catalog *c = &l->c->context.catalog;
@@ -149,7 +149,7 @@ static void end_unwanted(struct heal_look *l)
     }
 }
 
-/* ---- all of it ---- */
+/* ---- periodic pass ---- */
 
 void healing_look(struct control *c, struct turn *t)
 {

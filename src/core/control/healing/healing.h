@@ -21,14 +21,14 @@
 
 struct control;
 
-/* A step of this host's own that goes on, see heal_steps.h. */
+/* A local step in progress (heal_steps.h). */
 struct own_step {
     uint64_t number; /* 0: none */
-    uint64_t heal;   /* the id of what it is about */
+    uint64_t heal;   /* id of its remediation row */
 };
 #define HEALING_OWN_MAX 8u
 
-struct healing { /* a zeroed one is valid and empty */
+struct healing { /* valid and empty when zeroed */
     struct flow_set flows;
     bool flows_known;
     struct slot_watches watches;
@@ -41,7 +41,7 @@ void healing_deinit(struct healing *h);
 /* A row of the table of alerts changed. */
 void healing_row(struct control *c, struct turn *t, const struct row *row);
 void healing_remediated(struct control *c, struct turn *t, const struct event_remediated *e);
-/* To be called about once a second. */
+/* Call about once a second. */
 void healing_look(struct control *c, struct turn *t);
 
 #endif

@@ -3,7 +3,7 @@
 #include "core/control/catalog/service_status.h"
 #include "core/control/common/context.h"
 
-#define ENOUGH 2u /* failures in a row */
+#define ENOUGH 2u /* consecutive failures */
 
 static bool is_ill(const struct local *i)
 {
@@ -32,7 +32,7 @@ static void say(struct context *c, struct turn *t, struct local *i, const struct
     local_write(c, t, i);
 }
 
-/* The first healthy one that has a port. */
+/* Returns the first healthy instance that has a port, or NULL. */
 static const struct instance *one_of(const struct catalog *c, const struct service *s)
 {
     const struct instance *i;
@@ -44,7 +44,7 @@ static const struct instance *one_of(const struct catalog *c, const struct servi
     return NULL;
 }
 
-/* The next service that it uses. NULL: none of them can be asked. */
+/* Returns the next dependency in round-robin order, or NULL if none can be probed. */
 static const struct service *next_used(const struct catalog *c, const struct service_spec *spec,
                                        uint32_t *turn)
 {

@@ -12,20 +12,20 @@
 #define REACHING_MAX     16u /* instances at a time */
 
 struct reach {
-    struct ulid instance, to; /* to: the service that was asked last */
-    uint64_t number;          /* 0: nothing is asked now */
-    uint32_t turn, fails;     /* fails: in a row, of that one */
+    struct ulid instance, to; /* `target` is the service probed last */
+    uint64_t number;          /* of the outstanding probe; 0: none */
+    uint32_t turn, fails;     /* round-robin index; consecutive failures of `target` */
     kith_time next_us;
 };
 
-struct reaching { /* a zeroed one is valid and empty */
+struct reaching { /* valid and empty when zeroed */
     struct reach items[REACHING_MAX];
     uint32_t count;
 };
 
-/* To be called about once a second. */
+/* Call about once a second. */
 void reaching_look(struct reaching *r, struct locals *locals, struct context *c, struct turn *t);
-/* False: it is no answer to what is asked here. */
+/* Handles a check result. Returns false if it belongs to none of these probes. */
 bool reaching_checked(struct reaching *r, struct locals *locals, struct context *c, struct turn *t,
                       const struct event_checked *e);
 

@@ -24,7 +24,7 @@ bool slot_watch_has(const struct slot_watches *w, const struct ulid *service,
     return find(w, service, slot) != NULL;
 }
 
-/* NULL: there are too many. */
+/* Returns NULL if SLOT_WATCH_MAX slots are tracked already. */
 static struct slot_watch *add(struct slot_watches *w, const struct slot_now *now)
 {
     if (w->count == SLOT_WATCH_MAX)
@@ -37,7 +37,7 @@ static struct slot_watch *add(struct slot_watches *w, const struct slot_now *now
     return &w->items[w->count++];
 }
 
-/* Of one that this peer sees for the first time only the end that it shows is of now. */
+/* The exits of a newly seen instance may be old. One is counted, and only if the instance is down now. */
 static void count_ends(struct slot_watch *w, const struct slot_now *now, kith_time now_us)
 {
     uint32_t ends = 0;
@@ -67,7 +67,7 @@ void slot_watch_ended(struct slot_watches *w, const struct slot_now *now, kith_t
     bool known = ulid_equal(&one->instance, &now->instance);
 
     count_ends(one, now, now_us);
-    /* It may be up again by now; or its host is of a version that does not count. */
+    /* Count the exit even if the instance is up again, or its host's version does not report exits. */
     if ((!known || !now->ends) && one->end_us != now_us) {
         one->ends++;
         one->end_us = now_us;
@@ -90,7 +90,7 @@ static bool is_sick(const struct slot_now *now)
            (now->cut && now->state == INSTANCE_STATE_STARTING);
 }
 
-/* Its process may end while it is sick, or its slot be moved: the next one is not well for that. */
+/* An exit or a move does not clear the failure: the next process must first become healthy. */
 static void look_at_checks(struct slot_watch *one, const struct slot_now *now, kith_time now_us)
 {
     bool starts = now->state == INSTANCE_STATE_PENDING || now->state == INSTANCE_STATE_STARTING;
@@ -137,8 +137,8 @@ void slot_watch_sweep(struct slot_watches *w, kith_time now_us)
         bool over = one->well_us && now_us - one->well_us >= SLOT_WATCH_KEPT &&
                     (!one->ends || now_us - one->end_us > SLOT_WATCH_WINDOW);
 
-        bool moves =
-            one->ends && now_us - one->end_us <= SLOT_WATCH_WINDOW; /* it may be nowhere now */
+        /* The slot may have no host now. */
+        bool moves = one->ends && now_us - one->end_us <= SLOT_WATCH_WINDOW;
 
         if ((one->seen || moves) && !over)
             w->items[kept++] = *one;

@@ -58,7 +58,7 @@ bool admission_devices(const struct locals *locals, const struct context *c, str
     return false;
 }
 
-/* The rules are those of now, though its process may be of an earlier version. */
+/* The current version's rules apply, even if the process runs an earlier version. */
 static const struct service_spec *present_spec(const struct catalog *c, const struct local *i)
 {
     const struct service *s = catalog_get(c, &i->service);

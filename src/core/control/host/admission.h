@@ -7,14 +7,15 @@
 
 struct context;
 
-/* It takes a part of what this host gives away. */
+/* Whether the instance reserves resources on this host. False for `except`. */
 bool admission_counts(const struct local *i, const struct local *except);
 struct resources admission_used(const struct locals *locals, const struct local *except);
 
-/* Nothing here shuns it, or is shunned by it (place.not_with). No priority makes up for that. */
+/* Whether anti-affinity (place.not_with) allows the instance here. Priority does not override this. */
 bool admission_neighbours(const struct locals *locals, const struct context *c, struct local *i);
 bool admission_admit(const struct locals *locals, const struct context *c, struct local *i);
-/* Gives it its devices, if it wants any: before each start, since its specification may be another one by then. */
+/* Assigns the requested devices; false if they are not available. Call before each start, since the specification
+ * may have changed. */
 bool admission_devices(const struct locals *locals, const struct context *c, struct local *i);
 
 #endif

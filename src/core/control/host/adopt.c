@@ -33,7 +33,7 @@ static const struct found_instance *find(const struct event_start *start, const 
     return NULL;
 }
 
-/* The former daemon's view of its health is taken until the first checks say otherwise. */
+/* The health recorded by the previous daemon holds until the first checks complete. */
 static void go_on(struct locals *locals, struct context *c, struct turn *t, struct local *i,
                   const struct found_instance *found, const struct instance_row *says)
 {

@@ -16,8 +16,8 @@ struct locals;
 
 void adopt(struct locals *locals, struct context *c, struct turn *t,
            const struct event_start *start);
-/* A row of table instance has changed. If it is this host's and of no instance here, it is deleted: the host dropped
- * it when it was forgotten, and others have sent it back. */
+/* Call when a row of table instance has changed. Deletes a row of this host that has no local instance: the host
+ * dropped the row when the cluster forgot the host, and other hosts have sent it back. */
 void adopt_disown(const struct locals *locals, struct context *c, struct turn *t,
                   const struct row *row);
 

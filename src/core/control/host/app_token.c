@@ -2,7 +2,7 @@
 
 #include "core/control/common/context.h"
 
-struct token_key { /* of bytes only, so there is nothing between them */
+struct token_key { /* only bytes, so there is no padding */
     struct ulid node;
     struct key32 hash;
 };
@@ -13,7 +13,8 @@ void app_token_start(struct context *c, const struct event_start *start)
              "kith instance tokens", ulid_bytes(&start->node));
 }
 
-/* Of a service that was renamed it has both names: the process may still go by the one in its specification. */
+/* After a rename of the service the token has the roles of both names: the process may still use the name in its
+ * specification. */
 static void give(const struct context *c, struct turn *t, const struct local *i, struct bytes key)
 {
     struct ulid_text id = ulid_text(&i->id);

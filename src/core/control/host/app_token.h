@@ -9,15 +9,15 @@
 #include "core/control/host/local.h"
 
 void app_token_start(struct context *c, const struct event_start *start);
-/* A process is about to be started. */
+/* Revokes the previous token and picks the time of the next. Call before a process starts. */
 void app_token_renew(const struct context *c, struct turn *t, struct local *i);
-/* It was here before this daemon started. */
+/* Recovers the token's time for an instance adopted from the previous daemon. */
 void app_token_recall(const struct context *c, struct local *i);
-/* Its phase may have changed. */
+/* Call when the phase may have changed. Writes the token's row while starting, and deletes it when idle. */
 void app_token_follow(const struct context *c, struct turn *t, const struct local *i);
-/* Whose token a row of table app_token is, and when it was made. False: the row cannot be read. */
+/* Decodes the instance and creation time from a row of table app_token. Returns false if the row is invalid. */
 bool app_token_read(const struct row *row, struct ulid *ret_instance, int64_t *ret_made_ms);
-/* Ends those of instances that went in another way, such as with the host's power. */
+/* Revokes this host's tokens that have no process, for example after a power loss. */
 void app_token_sweep(const struct locals *locals, const struct context *c, struct turn *t);
 
 #endif

@@ -20,7 +20,7 @@ static const struct placement *placement_of(const struct context *c, const struc
     return s && s->known ? catalog_placement(s, &a->slot) : NULL;
 }
 
-/* ---- told ---- */
+/* ---- progress and requests ---- */
 
 static void tell(struct context *c, struct turn *t, const struct arrival *a, const char *note)
 {
@@ -69,9 +69,9 @@ static void bring(struct context *c, struct turn *t, struct arrival *a, enum dat
                           .cluster = t->post->cluster,
                           .service = arena_bytes(&t->out->mem, spec_data_dir(spec)),
                           .slot = arena_bytes(&t->out->mem, buf_bytes(&slot)),
-                          .user = spec->container.image.len
-                                      ? bytes_str("root") /* its users are its own */
-                                      : own_users_text(spec, &t->out->mem),
+                          /* A container has its own user ids. */
+                          .user = spec->container.image.len ? bytes_str("root")
+                                                            : own_users_text(spec, &t->out->mem),
                           .from = a->source,
                           .uri = m ? member_uri(m, ADDR_ROLE_BULK) : (struct bytes){0},
                           .numeric_ids = spec->container.image.len &&
@@ -112,7 +112,8 @@ static const struct service_spec *spec_of(const struct context *c, const struct 
     return service_spec(&c->catalog, catalog_get(&c->catalog, &a->service));
 }
 
-/* Its instance is stopped together with everything else that mounts them. */
+/* Whether the instance's volumes have yet to move here. That move stops it, together with all other instances that
+ * mount them. */
 static bool awaits_volumes(const struct context *c, const struct arrival *a)
 {
     const struct volume *anchor = volumes_anchor(&c->catalog, spec_of(c, a));
@@ -150,9 +151,9 @@ static void step(struct context *c, struct turn *t, struct arrival *a)
     }
 }
 
-/* ---- which ---- */
+/* ---- finding new moves ---- */
 
-/* It is to come here, and can. */
+/* Whether the slot must move to this host with its data, and can do so now. */
 static bool is_coming(const struct context *c, const struct placement *p)
 {
     if (!ulid_equal(&p->row.to, &c->self) || ulid_equal(&p->row.node, &c->self))
@@ -180,7 +181,7 @@ static void take_new(struct arrivals *all, struct context *c, struct turn *t)
     struct placement *p;
 
     TREE_FOREACH (p, here_tree, &c->catalog.here) {
-        if (!is_coming(c, p)) /* most are not, and this is looked at with every change */
+        if (!is_coming(c, p)) /* a cheap test first, since this runs on every change */
             continue;
         struct holding is = hold_of(&c->catalog, p);
 
@@ -212,9 +213,9 @@ static void take_new(struct arrivals *all, struct context *c, struct turn *t)
     }
 }
 
-/* ---- what is left over ---- */
+/* ---- leftover copies ---- */
 
-/* Nothing can begin here with it any more. */
+/* Whether no instance can start from the local copy any more. */
 static bool is_useless(const struct context *c, const struct placement *p)
 {
     const struct instance *successor = p ? catalog_placed(&c->catalog, p) : NULL;
@@ -244,7 +245,7 @@ static const struct placement *placement_by_text(const struct context *c, struct
     return ret;
 }
 
-/* Of what the daemon brought before it was restarted nothing but its row is known. */
+/* Finds the copies that were arriving when the daemon restarted. Only their rows are known. */
 static void look_for_left_over(struct arrivals *all, struct context *c, struct turn *t)
 {
     struct ulid *found;
@@ -275,7 +276,7 @@ static void look_for_left_over(struct arrivals *all, struct context *c, struct t
     arena_deinit(&mem);
 }
 
-/* Unless it has its place by now. False: it has. */
+/* Abandons the move. Returns false instead if the move has already succeeded. */
 static bool give_up(struct context *c, struct turn *t, struct arrival *a, const struct placement *p)
 {
     const struct service *s = catalog_get(&c->catalog, &a->service);
@@ -297,7 +298,8 @@ static bool give_up(struct context *c, struct turn *t, struct arrival *a, const 
     return true;
 }
 
-/* Returns when to ask again. A slot without an instance has no host to ask. */
+/* Asks the source whether it still has the slot. Returns when to ask again. A slot without an instance has no host
+ * to ask. */
 static kith_time ask_whether_given(struct context *c, struct turn *t, struct arrival *a,
                                    const struct placement *p)
 {
@@ -364,7 +366,7 @@ kith_time arrivals_settle(struct arrivals *all, const struct locals *locals, str
     return at_us;
 }
 
-/* ---- answers ---- */
+/* ---- responses ---- */
 
 void arrivals_moved(struct arrivals *all, struct locals *locals, struct context *c, struct turn *t,
                     const struct event_data_moved *e)
@@ -388,7 +390,7 @@ void arrivals_moved(struct arrivals *all, struct locals *locals, struct context 
     } else if (a->step == ARRIVAL_LAST) {
         a->step = ARRIVAL_GIVE;
     } else if (a->step == ARRIVAL_LIVE) {
-        /* Or another one would find as much: the list of very many files is that long. */
+        /* Also stop when passes no longer shrink: with very many files, the file list alone is large. */
         bool enough = e->bytes < ARRIVAL_LITTLE || e->bytes > a->bytes / 2;
 
         if ((a->passes++ > 0 && enough) || a->passes == ARRIVAL_PASSES)

@@ -21,11 +21,11 @@
 #include "core/control/catalog/instances.h"
 #include "core/state/turn.h"
 
-#define ARRIVAL_PASSES 5 /* live ones at most */
+#define ARRIVAL_PASSES 5 /* maximum number of live passes */
 #define ARRIVAL_LITTLE                                                                             \
-    (UINT64_C(4) << 20)                  /* bytes of a pass after which the last one is soon done */
-#define ARRIVAL_ASK       (50 * KITH_MS) /* its host, while everybody waits */
-#define ARRIVAL_HOLD      (2 * KITH_SEC) /* and while data are brought */
+    (UINT64_C(4) << 20) /* After a live pass of fewer bytes, the last pass will be short. */
+#define ARRIVAL_ASK       (50 * KITH_MS) /* request interval while the service waits for the handover */
+#define ARRIVAL_HOLD      (2 * KITH_SEC) /* request interval otherwise, such as during the last pass */
 #define ARRIVAL_PAUSE     (10 * KITH_SEC) /* after the first failure */
 #define ARRIVAL_PAUSE_MAX (10 * KITH_MIN)
 
@@ -35,25 +35,25 @@ struct locals;
 enum arrival_step { ARRIVAL_PROBE, ARRIVAL_LIVE, ARRIVAL_END, ARRIVAL_LAST, ARRIVAL_GIVE };
 
 struct arrival {
-    struct ulid service, source; /* the host that has it */
+    struct ulid service, source; /* `source` is the host that has the slot */
     struct slot slot;
-    struct ulid instance, successor; /* there, and here */
+    struct ulid instance, successor; /* at the source; on this host */
     struct ulid data;
     enum arrival_step step;
     uint64_t number; /* of the pass under way; 0: none */
     unsigned passes;
     uint64_t bytes;     /* of the last pass */
-    int64_t started_ms; /* of the one that has ended */
+    int64_t started_ms; /* start time of the instance that was stopped at the source */
     kith_time next_us, pause_us;
-    bool job;          /* `instance` is the lineage, since none runs while the data move */
-    bool may_be_given; /* see above */
-    bool over;         /* it is left over; then only service, slot and data are known */
+    bool job;          /* `instance` is the lineage, since no instance runs during the move */
+    bool may_be_given; /* the source may have handed the slot over; see above */
+    bool over;         /* the copy is left over; only service, slot and data are reliable */
 };
 
-struct arrivals { /* a zeroed one is valid and empty */
+struct arrivals { /* valid and empty when zeroed */
     struct arrival *items;
     uint32_t count;
-    bool looked; /* what an earlier run of the daemon left was taken up */
+    bool looked; /* the copies left by the previous daemon have been collected */
 };
 
 void arrivals_deinit(struct arrivals *a);

@@ -45,7 +45,7 @@ static uint32_t free_address(struct locals *locals, struct network *n, struct tu
         if (other->network.group && block_of(other->network.address) == n->plan.block)
             used[other->network.address % 256] = true;
     }
-    if (!n->last_address) /* an earlier daemon's turn is not known */
+    if (!n->last_address) /* the previous daemon's round-robin position is not known */
         n->last_address = (uint32_t)rng_below(t->rng, 256);
     for (uint32_t k = 1; k <= 256; k++) {
         uint32_t last = (n->last_address + k) % 256;
@@ -182,8 +182,8 @@ static uint32_t mark_for(struct locals *locals, struct bytes stack)
             return other->network.mark;
         highest = other->network.mark > highest ? other->network.mark : highest;
     }
-    return highest < RULESET_CONFINED_LAST ? highest + 1
-                                           : RULESET_CONFINED; /* which reaches nothing */
+    /* This mark has access to nothing. */
+    return highest < RULESET_CONFINED_LAST ? highest + 1 : RULESET_CONFINED;
 }
 
 bool attaching_awaits(struct locals *locals, struct context *c, struct turn *t, struct local *i)

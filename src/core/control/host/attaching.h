@@ -4,8 +4,8 @@
  * Connects the containers of this host to their private networks.
  *
  * A container gets an address and a link group before it starts, and starts only when the daemon has applied a plan
- * that contains both. It keeps them across restarts while its networks stay the same. Addresses are given out in turn,
- * so that other hosts have long forgotten one before it is used again.
+ * that contains both. It keeps them across restarts while its networks stay the same. Addresses are assigned round
+ * robin, so that other hosts have long forgotten an address before it is reused.
  */
 #include "core/control/host/local.h"
 
@@ -14,17 +14,17 @@ static inline bool attaching_has_namespace(const struct service_spec *spec)
     return spec && spec->network.mode != NETWORK_MODE_HOST;
 }
 
-/* Takes over what the row of an earlier daemon says. */
+/* Replaces the instance's attachment with a deep copy of `from`, such as the one in its stored row. */
 void attaching_load(struct local *i, const struct network_attachment *from);
 
-/* PHASE_IDLE. True: it cannot start yet, or it was refused because this host cannot connect it. */
+/* For PHASE_IDLE. Returns true if the instance cannot start yet, or was refused because this host cannot connect it. */
 bool attaching_awaits(struct locals *locals, struct context *c, struct turn *t, struct local *i);
 
-/* PHASE_UP. Why it has to restart: its address or the namespace that it shares is gone. NULL: it does not. */
+/* For PHASE_UP. Returns why the instance must restart (its address or shared namespace is gone), or NULL. */
 const char *attaching_is_lost(const struct locals *locals, const struct context *c,
                               const struct local *i);
 
-/* What kith-run needs. It borrows from the specification and the context. */
+/* Returns the network settings for kith-run. They borrow from the specification and the context. */
 struct network_start attaching_start(const struct context *c, const struct local *i);
 
 #endif

@@ -15,21 +15,22 @@
  * that became healthy, or was up for min_up, starts again at the first delay. Pure; the caller keeps the history.
  */
 
-/* As many ends are remembered; a larger `max` means this. */
+/* Number of exits remembered. A larger `max` is clamped to this. */
 #define RESTARTS_KEPT 32
 
-#define RESTART_WAIT (1 * KITH_SEC) /* where the specification lists none */
+#define RESTART_WAIT (1 * KITH_SEC) /* if the specification lists no delays */
 
-struct restarts { /* a zeroed one is valid and empty */
+struct restarts { /* valid and empty when zeroed */
     kith_time at_us[RESTARTS_KEPT];
     uint32_t count;
-    uint32_t quick; /* ends in a row before it had come up well, and the one before these */
+    uint32_t quick; /* exits since the last successful start; indexes the delays */
 };
 
-/* A process ended; `well`: it had come up well. True: start it again after *ret_wait_us. False: it has failed. */
+/* Records an exit. `started_ok`: the process had started successfully. Returns true to restart it after
+ * *ret_wait_us, or false if the instance has failed. */
 bool restart_again(struct restarts *r, const struct restart_policy *policy, bool well,
                    kith_time now_us, kith_time *ret_wait_us);
-void restart_forget(struct restarts *r); /* by a new specification, or a person's restart */
+void restart_forget(struct restarts *r); /* after a new specification or a manual restart */
 
 /* ---- flap damping ---- */
 
@@ -39,20 +40,20 @@ void restart_forget(struct restarts *r); /* by a new specification, or a person'
  * whether the service can do without a damped instance.
  */
 
-#define FLAP_FALLS     3u /* from so many on it flaps */
-#define FLAP_HOLD      10u /* checks that it is damped for then; twice as many after each further fall */
+#define FLAP_FALLS     3u  /* falls from which an instance counts as flapping */
+#define FLAP_HOLD      10u /* checks for which it is then damped; doubles with each further fall */
 #define FLAP_HOLD_MOST 40u
-#define FLAP_CALM      60u /* healthy for so many checks, its falls are forgotten */
+#define FLAP_CALM      60u /* healthy checks after which the falls are forgotten */
 
-struct flap {        /* a zeroed one is valid: it never fell */
-    uint32_t falls;  /* from healthy to unhealthy */
-    uint32_t steady; /* checks since it got healthy */
+struct flap {        /* valid when zeroed */
+    uint32_t falls;  /* transitions from healthy to unhealthy */
+    uint32_t steady; /* checks since it became healthy */
     bool damped;     /* it is healthy, and not for long enough yet */
 };
 
-/* After each check: whether it was healthy before that, and is now. */
+/* Call after each check, with the health before and after it. */
 void flap_note(struct flap *f, bool was_healthy, bool healthy);
-uint32_t flap_hold(const struct flap *f); /* of one that flaps, in checks */
+uint32_t flap_hold(const struct flap *f); /* the damping period, in checks */
 
 static inline bool flap_flaps(const struct flap *f)
 {

@@ -5,7 +5,8 @@
 
 #include <string.h>
 
-#define LOOK_BACK 8u /* for an equal output: checks of several roles take turns */
+/* Entries searched for an equal output, since checks of several roles alternate. */
+#define LOOK_BACK 8u
 
 struct output {
     uint16_t references, len;

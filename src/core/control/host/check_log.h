@@ -8,15 +8,15 @@
 
 #define CHECK_LOG_KEPT HEALTH_REPORT_RESULTS_MAX_ITEMS
 
-struct check_log { /* a zeroed one is valid and empty */
+struct check_log { /* valid and empty when zeroed */
     struct check_entry *entries;
     uint32_t count, next; /* a ring: `next` is written next */
 };
 
 void check_log_deinit(struct check_log *l);
-/* The output may be any bytes; it is copied, and cut short. */
+/* The output may be any bytes. It is copied, and truncated to CHECK_RECORD_OUTPUT_MAX. */
 void check_log_add(struct check_log *l, const struct check_record *record);
-/* All l->count of them, the newest first, in `mem`. */
+/* Returns all l->count records, newest first, allocated in `mem`. */
 const struct check_record *check_log_read(const struct check_log *l, struct arena *mem);
 
 #endif

@@ -11,7 +11,7 @@
 
 #include <string.h>
 
-/* In the numbers of startup and liveness checks, which never run at the same time and share i->vital. */
+/* Set in the numbers of startup and liveness checks, which never run at the same time and share i->vital. */
 #define VITAL (UINT64_C(1) << 48)
 
 static bool has_readiness(const struct local *i)
@@ -19,13 +19,13 @@ static bool has_readiness(const struct local *i)
     return i->spec->check.kind != CHECK_KIND_NONE;
 }
 
-/* NULL: neither is to run. */
+/* Returns the startup or liveness check, whichever applies now, or NULL. */
 static const struct check_spec *vital_check(const struct local *i)
 {
     return i->starts_up ? i->spec->startup : i->spec->liveness;
 }
 
-/* ---- its state ---- */
+/* ---- instance state ---- */
 
 static bool is_ready(const struct local *i)
 {
@@ -64,7 +64,7 @@ static bool has_lived(const struct local *i)
     return !i->starts_up && (!i->spec->liveness || i->lived);
 }
 
-/* True: it has come up well just now. */
+/* Sets i->started_ok once the start has succeeded. Returns true on that transition only. */
 static bool lasts(struct local *i, kith_time now_us)
 {
     bool well = has_readiness(i) ? i->health.healthy && i->health.passes >= i->spec->check.pass
@@ -123,7 +123,7 @@ void checking_renew(struct local *i, bool other_check, kith_time now_us)
 {
     if (i->starts_up && !i->spec->startup)
         end_startup(i, now_us);
-    if (i->state == INSTANCE_STATE_RUNNING) /* also by a check that it did not have until now */
+    if (i->state == INSTANCE_STATE_RUNNING) /* even if the readiness check is new */
         i->health.healthy = true;
     if (other_check) {
         i->lasted = i->lived = false;
@@ -157,7 +157,7 @@ void checking_pause(struct local *i, bool paused, kith_time now_us)
 
 /* ---- results ---- */
 
-/* Why it does not get healthy. Others are notified of it once that has lasted, and when it is another reason. */
+/* Records why a starting instance is not healthy. The row is written only after a delay, and only for a new reason. */
 static void say_failing(struct context *c, struct turn *t, struct local *i, struct bytes why)
 {
     local_say(i, "not %s yet: " BYTES_FMT, i->starts_up ? "started up" : "healthy", BYTES_ARG(why));
@@ -247,7 +247,7 @@ static bool take_startup(struct context *c, struct turn *t, struct local *i,
     return true;
 }
 
-/* Its process has shown that it is past its start, or has had the time. */
+/* Whether liveness failures count: a check has passed, or min_up has elapsed. */
 static bool is_past_start(const struct local *i, kith_time now_us)
 {
     return i->spec->startup || i->lived ||
@@ -312,7 +312,8 @@ struct bytes checking_redact(const struct local *i, const struct event_checked *
                                   BYTES_ARG(bytes_of(rest, (size_t)(end - rest)))));
 }
 
-/* The text as it may go into the instance's row. The check may have been replaced while it ran, so the text decides. */
+/* Returns the part of the output that may go into the instance's row. The kind of check is inferred from the text,
+ * since the check may have been replaced while it ran. */
 static struct bytes public_text(struct bytes text)
 {
     bool by_network =
@@ -335,14 +336,14 @@ bool checking_result(struct context *c, struct turn *t, struct local *i,
         return has_readiness(i) && take_readiness(c, t, i, &result);
     }
     if (!vital_check(i))
-        return false; /* its service has it no longer */
+        return false; /* the service no longer has this check */
     count(c, t, i, i->starts_up ? CHECK_ROLE_STARTUP : CHECK_ROLE_LIVENESS, e);
     (void)health_result(&i->vital, vital_check(i), e->number, e->ok, /* starting= */ false,
                         t->now_us);
     return i->starts_up ? take_startup(c, t, i, &result) : take_liveness(c, t, i, &result);
 }
 
-/* ---- asking ---- */
+/* ---- running checks ---- */
 
 static uint16_t port_of(const struct local *i, const struct check_spec *spec)
 {

@@ -19,33 +19,36 @@
 
 struct local;
 
-/* Others are told why one does not get healthy when that has lasted so long, and of other reasons after so long. */
+/* Delay before the row first shows why a starting instance is not healthy, and before it shows a changed reason. */
 #define CHECKING_SAY_FIRST (1 * KITH_SEC)
 #define CHECKING_SAY_AGAIN (5 * KITH_SEC)
 
-/* A new process is up. These three set its state, and leave writing its row to the caller. */
+/* Call when a new process is up. This and the next two functions leave writing the row to the caller. */
 void checking_begin(struct local *i, kith_time now_us);
-/* Its process has been up, and i->state holds until checks say otherwise. */
+/* Restarts the checks of a process that was already up. i->state holds until the checks change it. */
 void checking_resume(struct local *i, kith_time now_us);
-/* It goes by another specification now. `other_check`: that has to pass before others take it, too. */
+/* Call when the running process adopts a new specification. `other_check`: the check has changed, and must pass here
+ * before other instances adopt it. */
 void checking_renew(struct local *i, bool other_check, kith_time now_us);
 void checking_end(struct local *i);
-/* While its processes are paused it keeps its health, and checks under way do not count. */
+/* A paused instance keeps its health, and checks in flight are ignored. */
 void checking_pause(struct local *i, bool paused, kith_time now_us);
 
-/* False: nothing is to be decided because of it; only the time of the next check is another one. */
+/* Applies a check result. Returns false if only the time of the next check has changed, so there is nothing to
+ * decide. */
 bool checking_result(struct context *c, struct turn *t, struct local *i,
                      const struct event_checked *e);
-/* What it waits for has changed, and its reason says so: its state follows, and its row is written. */
+/* Recomputes the state and writes the row. Call after changing i->waits and the reason. */
 void checking_review(struct context *c, struct turn *t, struct local *i);
-/* Its checks have nothing against it, or have not begun: it is not ill, though it is not running. */
+/* Whether the instance is out of service for a reason other than a failing readiness check: it is starting up, is
+ * damped, or waits for a dependency. */
 bool checking_excuses(const struct local *i);
 
-/* PHASE_UP: does what is due. */
+/* For PHASE_UP. Starts the checks that are due. */
 void checking_time(struct context *c, struct turn *t, struct local *i);
 kith_time checking_deadline(const struct local *i);
-/* PHASE_UP, with a readiness check that has begun: runs it now, unless one is under way, which *ret_shared tells.
- * Returns its number (health.h). */
+/* For PHASE_UP, once readiness checks have begun. Runs the readiness check now, or sets *ret_shared if one is
+ * already in flight. Returns the check's number (health.h). */
 uint64_t checking_now(struct context *c, struct turn *t, struct local *i, bool *ret_shared);
 
 /* The text of a result. An HTTP check is named by its path as the service file has it, without the query: the path

@@ -7,8 +7,8 @@
 
 #include <string.h>
 
-#define LEVEL      2              /* of members_feature(), from which on there is a table data */
-#define TELL_AGAIN (1 * KITH_MIN) /* some members do not know it yet */
+#define LEVEL      2              /* the first members_feature() level that has table data */
+#define TELL_AGAIN (1 * KITH_MIN) /* while some members lack that table */
 
 struct key {
     uint8_t b[32];
@@ -73,8 +73,8 @@ void data_dirs_want(const struct context *c, const struct local *i, struct effec
     }
     if (!p || !run->data_counts || volume)
         return;
-    /* After a long cut an older placement can win, of an instance whose data began here. If others took their place
-     * meanwhile, a cache goes on with those, which are newer. */
+    /* After a long partition an older placement can win, for an instance whose data was created here. If other data
+     * has replaced it meanwhile, a cache continues with that newer data. */
     run->began = ulid_equal(&p->row.data, &i->id) && ulid_equal(&p->row.data_node, &c->self);
     if (!run->began || run->state)
         run->data = p->row.data;
@@ -132,7 +132,7 @@ void data_dirs_forget(struct context *c, struct turn *t, const struct ulid *data
     (void)context_delete(c, t, TABLE_ID_DATA, bytes_of(key.b, sizeof(key.b)), /* major= */ 0);
 }
 
-/* ---- kept aside ---- */
+/* ---- retained data ---- */
 
 bool data_dirs_are_dropped(const struct turn *t, const struct ulid *data)
 {
@@ -145,7 +145,7 @@ bool data_dirs_are_dropped(const struct turn *t, const struct ulid *data)
     return is;
 }
 
-/* Of a cache nobody wants more than the last one, and folders would fill the disk. */
+/* Only the last directory of a cache is useful, and older ones would fill the disk. */
 static void drop_older(struct context *c, struct turn *t, const struct data_row *last)
 {
     struct bytes self = ulid_bytes(&c->self);
@@ -196,7 +196,7 @@ void data_dirs_keep_aside(struct locals *locals, struct context *c, struct turn 
         write_row(c, t, data, &row);
         if (spec->data == DATA_KIND_CACHE)
             drop_older(c, t, &row);
-        if (data_dirs_are_dropped(t, data)) /* before this host knew that it goes on without them */
+        if (data_dirs_are_dropped(t, data)) /* dropped while this host still considered it in use */
             data_dirs_drop(locals, c, t, data);
     }
     arena_deinit(&mem);
@@ -212,9 +212,9 @@ void data_dirs_started(struct locals *locals, struct context *c, struct turn *t,
         data_dirs_keep_aside(locals, c, t, i->spec, &i->slot, &e->aside);
 }
 
-/* ---- told ---- */
+/* ---- publishing ---- */
 
-/* The slot's placement has moved on to other data, while this host was away or cut off. */
+/* Whether the slot's placement moved on to other data while this host was down or partitioned. */
 static bool is_outdated(const struct context *c, const struct local *i)
 {
     const struct placement *p = local_placement(c, i);
@@ -225,7 +225,7 @@ static bool is_outdated(const struct context *c, const struct local *i)
            !ulid_equal(&is.lineage, &i->data);
 }
 
-/* The slot has moved on with a copy of these, and is well there. */
+/* Whether the slot has moved to another host with a copy of this data, and is healthy there. */
 static bool is_copied(const struct context *c, const struct local *i)
 {
     const struct placement *p = local_placement(c, i);
@@ -345,7 +345,7 @@ uint32_t data_dirs_arriving(const struct context *c, const struct turn *t, struc
     return count;
 }
 
-/* ---- dropped ---- */
+/* ---- dropped data ---- */
 
 static bool is_used(const struct locals *locals, const struct context *c, const struct ulid *data)
 {

@@ -10,36 +10,38 @@
 
 struct context;
 
-/* Key of a row of table cluster, with the lineage behind it: a person dropped these data. */
+/* Key prefix in table cluster, followed by a lineage. The row records that a user dropped that data. */
 #define DATA_DIRS_DROP "drop/"
 
-/* Fills in what the start says of its data. */
+/* Fills in the data fields of a start effect. */
 void data_dirs_want(const struct context *c, const struct local *i, struct effect_start *run);
 
-/* It started, or not; either way this host knows now what its directory holds. */
+/* Records which data the instance's directory holds, after a successful or failed start. */
 void data_dirs_started(struct locals *locals, struct context *c, struct turn *t, struct local *i,
                        const struct event_started *e);
 
-/* Reports that the slot goes on with other data than these. */
+/* Marks `data` as retained, because the slot continues with other data. */
 void data_dirs_keep_aside(struct locals *locals, struct context *c, struct turn *t,
                           const struct service_spec *spec, const struct slot *slot,
                           const struct ulid *data);
 
-/* Tells others what they do not know yet. `at_us` is lowered to when to come again. */
+/* Publishes the instance's data row, or removes or retains data that the slot has left behind. Lowers *at_us to when
+ * to call again. */
 void data_dirs_time(struct locals *locals, struct context *c, struct turn *t, struct local *i,
                     kith_time *at_us);
 
-/* Data that are being brought here; or what was brought of them is removed. */
+/* Writes the row for data that is being transferred to this host. */
 void data_dirs_arrive(struct context *c, struct turn *t, struct bytes service,
                       const struct slot *slot, const struct ulid *data, struct bytes note);
-/* Data of a job have arrived, which no instance reports. */
+/* Records that a job's data has arrived. A job has no running instance that would report it. */
 void data_dirs_arrived(struct context *c, struct turn *t, struct bytes service,
                        const struct slot *slot, const struct ulid *data);
+/* Cancels an incoming transfer, and removes its directory and row. */
 void data_dirs_leave(struct context *c, struct turn *t, const struct ulid *data);
-/* Which are, by the rows of this host: how many, their lineages in `mem`. */
+/* Lists the lineages that this host's rows show as arriving, allocated in `mem`. Returns their number. */
 uint32_t data_dirs_arriving(const struct context *c, const struct turn *t, struct ulid **ret,
                             struct arena *mem);
-/* What this host says of them; false: nothing. Texts in `mem`. */
+/* Reads this host's row for `data`, with strings in `mem`. Returns false if there is none. */
 bool data_dirs_read(const struct context *c, const struct turn *t, const struct ulid *data,
                     struct data_row *ret, struct arena *mem);
 
@@ -47,27 +49,27 @@ bool data_dirs_read(const struct context *c, const struct turn *t, const struct 
 bool data_dirs_are_elsewhere(const struct context *c, const struct turn *t,
                              const struct ulid *data);
 
-/* The lineage of what this host has in that slot's directory. False: it knows of nothing. */
+/* Finds the lineage in a slot's directory on this host. Returns false if no row shows one. */
 bool data_dirs_find(const struct context *c, const struct turn *t, struct bytes service,
                     const struct slot *slot, struct ulid *ret);
 /* Deletes this host's row, and leaves the disk alone. */
 void data_dirs_forget(struct context *c, struct turn *t, const struct ulid *data);
 
 bool data_dirs_are_dropped(const struct turn *t, const struct ulid *data);
-/* Somebody dropped these data, wherever they are: if it is here they go, unless they are in use. */
+/* Removes data that a user dropped, if it is on this host and not in use. */
 void data_dirs_drop(struct locals *locals, struct context *c, struct turn *t,
                     const struct ulid *data);
 
-/* The instance is over, and is about to be forgotten: data that were dropped while it used them go now. */
+/* Call before a finished instance is freed. Removes its data if a user dropped it while it was in use. */
 void data_dirs_retire(struct locals *locals, struct context *c, struct turn *t,
                       const struct local *i);
 
-/* An instance of this slot has a process here, so nothing may replace or remove its directory. */
+/* Whether an instance of the slot has a process here. If so, its directory must not be replaced or removed. */
 bool data_dirs_are_used(const struct locals *locals, const struct ulid *service,
                         const struct slot *slot);
 
-/* With the same slot they would share a directory: they are of one service, or `other` is of a namesake that was
- * removed by force, and has not ended yet. */
+/* Whether the two would share a directory if they had the same slot: they belong to one service, or `other` is still
+ * stopping and belongs to a force-removed service of the same name. */
 bool data_dirs_are_shared(const struct local *other, const struct local *i);
 
 #endif

@@ -13,7 +13,7 @@ kith_time disk_limit_time(struct turn *t, struct local *i)
         return KITH_NEVER;
     }
     if (d->asked_us)
-        return KITH_NEVER; /* the answer comes */
+        return KITH_NEVER; /* a measurement is in progress */
     if (!d->next_us)
         d->next_us = t->now_us + DISK_LIMIT_FIRST;
     if (t->now_us < d->next_us)

@@ -10,15 +10,15 @@
 
 struct local;
 
-#define DISK_LIMIT_FIRST (5 * KITH_SEC) /* after its start */
+#define DISK_LIMIT_FIRST (5 * KITH_SEC) /* after the instance's start */
 #define DISK_LIMIT_LOOK  (3 * KITH_MIN)
-#define DISK_LIMIT_NEAR  (20 * KITH_SEC) /* where half of it is used */
+#define DISK_LIMIT_NEAR  (20 * KITH_SEC) /* the interval once half of the limit is used */
 #define DISK_LIMIT_SHARE 20
 #define DISK_LIMIT_WARN  90
 
-/* PHASE_UP: has its folder measured when it is time. Returns when to come again, or KITH_NEVER. */
+/* For PHASE_UP. Requests a measurement of the directory when one is due. Returns when to call again, or KITH_NEVER. */
 kith_time disk_limit_time(struct turn *t, struct local *i);
-/* The answer. */
+/* Handles the result of a measurement. */
 void disk_limit_sized(struct context *c, struct turn *t, struct local *i, uint64_t bytes);
 
 #endif

@@ -6,9 +6,10 @@
 #include "core/control/placement/hold.h"
 #include "core/control/services/values.h"
 
-#define NUMBER (UINT64_C(1) << 56) /* of its checks; checking.c has none so high */
+#define NUMBER (UINT64_C(1) << 56) /* higher than any number that checking.c uses */
 
-/* Beside those that serve there is one that others were started with: its slot moves, and it has not ended yet. */
+/* Whether an instance of the service has left the lookups but still runs, as during a move. Dependents may have been
+ * started with its address. */
 static bool has_former(const struct context *c, const struct service *s)
 {
     struct instance *i;
@@ -21,7 +22,7 @@ static bool has_former(const struct context *c, const struct service *s)
     return false;
 }
 
-/* It was started with endpoints that are gone, so it serves badly, if at all. */
+/* Whether the instance was started with endpoints that are gone, so that it serves badly, if at all. */
 static bool is_outdated(const struct context *c, const struct local *i)
 {
     if (i->spec->on_change == ON_CHANGE_IGNORE ||
@@ -36,7 +37,7 @@ static bool is_outdated(const struct context *c, const struct local *i)
     return true;
 }
 
-/* Lookups of its service return another instance from now on. */
+/* Draining helps only if lookups can return another instance of the service. */
 static bool helps(const struct context *c, const struct local *i)
 {
     const struct service *s = catalog_get(&c->catalog, &i->service);

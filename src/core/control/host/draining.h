@@ -11,13 +11,15 @@ struct context;
 
 #define DRAINING_POLL (200 * KITH_MS)
 
-/* It is to stop. Returns when it gets its signal at the earliest, and sets i->drain_us to the latest. */
+/* Call when the instance must stop. Returns the earliest time for its stop signal. Sets i->drain_us to the latest,
+ * or to 0 if its requests are not awaited. */
 kith_time draining_begin(const struct context *c, const struct turn *t, struct local *i);
 
-/* Its signal is due. True: its requests are being counted, and i->tell_us says when to ask again. */
+/* Call when the stop signal is due. Returns true if the in-flight requests are being counted instead; i->signal_us
+ * is then the time to call again. */
 bool draining_waits(struct turn *t, struct local *i);
 
-/* False: the result is another check's. */
+/* Handles the count of in-flight requests. Returns false if the result belongs to another check. */
 bool draining_counted(struct context *c, struct turn *t, struct local *i,
                       const struct event_checked *e);
 

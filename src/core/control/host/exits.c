@@ -40,7 +40,7 @@ void exits_again(struct locals *locals, struct context *c, struct turn *t, struc
     if (!restart_again(&i->history, i->spec ? &i->spec->restart : &none, i->lasted, t->now_us,
                        &wait_us)) {
         local_say(i, "%s; failed: no restarts left", how);
-        if (i->run_ms) /* no other host tries it: the run is over, and is on record */
+        if (i->run_ms) /* no other host retries a run: it is recorded as finished */
             finish(locals, c, t, i);
         else
             lifecycle_rest(locals, c, t, i, INSTANCE_STATE_FAILED);
@@ -82,7 +82,7 @@ void exits_cut_short(struct locals *locals, struct context *c, struct turn *t, s
     buf_printf(&how, "%s: ", i->ill);
     exits_print(&how, i);
     if (i->run_ms && i->exit_status == 0)
-        i->exit_status = -SIGNAL_TERM; /* it went when it was told to: that is no success */
+        i->exit_status = -SIGNAL_TERM; /* a clean exit after the stop signal is not a success */
     if (i->run_ms)
         exits_ended(locals, c, t, i, buf_cstr(&how));
     else
@@ -119,7 +119,6 @@ static bool is_ill(const struct local *i)
            i->state != INSTANCE_STATE_RUNNING && !checking_excuses(i);
 }
 
-/* One that stays ill. */
 static kith_time look_at_health(struct context *c, struct turn *t, struct local *i)
 {
     kith_time most_us = i->spec ? i->spec->restart.unhealthy_ms * KITH_MS : 0;
@@ -137,7 +136,7 @@ static kith_time look_at_health(struct context *c, struct turn *t, struct local 
     return KITH_NEVER;
 }
 
-/* A run of a job that does not end. One that was taken up by a new daemon has had some of its time. */
+/* A run that a new daemon adopted has already used part of its time. */
 static kith_time look_at_run(struct context *c, struct turn *t, struct local *i)
 {
     int64_t most_ms = i->run_ms && i->spec ? (int64_t)i->spec->job.timeout_ms : 0;

@@ -10,28 +10,29 @@
  */
 #include "core/control/common/context.h"
 
-#define EXITS_LEASE_LOST "lost its lease" /* local.ill of a run */
+#define EXITS_LEASE_LOST "lost its lease" /* local.abort_reason of a job's run */
 
 struct local;
 struct locals;
 
-/* How its last process ended, for people. */
+/* Describes for users how the last process exited. */
 void exits_print(struct buf *out, const struct local *i);
 
-/* It has ended as i->exit_status says; `how` is for people. */
+/* Applies `on_exit` to the exit in i->exit_status. `how` describes the exit for users. */
 void exits_ended(struct locals *locals, struct context *c, struct turn *t, struct local *i,
                  const char *how);
-/* Whatever on_exit says: it starts again after the wait that is next, or has failed when that was often enough. */
+/* Schedules a restart after the next backoff delay, regardless of `on_exit`. The instance fails if it has no
+ * restarts left. */
 void exits_again(struct locals *locals, struct context *c, struct turn *t, struct local *i,
                  const char *how);
 
-/* PHASE_UP: its startup or liveness check has failed often enough, with this output: it is ended. */
+/* For PHASE_UP. Stops the instance because its startup or liveness check reached the failure threshold. */
 void exits_check_failed(struct context *c, struct turn *t, struct local *i, struct bytes output);
-/* It has ended because that, or exits_time(), wanted it to. */
+/* Handles the exit of a process that was stopped for i->abort_reason. */
 void exits_cut_short(struct locals *locals, struct context *c, struct turn *t, struct local *i);
 
-/* Ends it if it has been ill for too long, or is a run of a job that takes too long. Returns when that would be, or
- * KITH_NEVER. */
+/* Stops an instance that has been unhealthy for too long, or a job's run that exceeds its timeout. Returns the next
+ * such deadline, or KITH_NEVER. */
 kith_time exits_time(struct context *c, struct turn *t, struct local *i);
 
 #endif

@@ -39,7 +39,7 @@ static bool is_fenced(const struct volume *v)
     return volume_is_pooled(v) && v->pool.fencing != VOLUME_FENCING_OFF;
 }
 
-/* 0: this host has no lease that is valid for it. */
+/* Returns when this host's write lease for the volume expires; 0 if it has no valid lease. */
 static kith_time limit_of(const struct context *c, const struct volume *v)
 {
     if (!ulid_equal(&v->home, &c->self))
@@ -62,13 +62,13 @@ bool fencing_forbids(const struct context *c, const struct turn *t, const struct
 {
     if (!is_fenced(v))
         return false;
-    /* kith-run enforces the lease of the daemon before this one, until this one has its own. */
+    /* After a daemon restart, kith-run enforces the previous lease until a new one is granted. */
     if (!c->pool.until_us && t->now_us < c->started_us + LEASE_TERM)
         return false;
     return t->boot_us >= limit_of(c, v) - LEASE_LAST;
 }
 
-/* 0: it is not known. */
+/* Returns the earliest expiry of the instance's leases; 0 if one is unknown. */
 static kith_time until_of(const struct context *c, const struct local *i)
 {
     kith_time until_us = lease_is_needed(i) ? i->lease.until_us : LEASE_UNLIMITED;
@@ -88,7 +88,7 @@ void fencing_begin(const struct context *c, struct local *i)
 
     i->run.lease_us = lease_is_needed(i) ? i->lease.until_us : 0;
     i->run.lease_grace_ms = applies ? FENCING_GRACE / KITH_MS : 0;
-    if (applies) /* if it was lost while the ports were tried, it is a time in the past */
+    if (applies) /* a lease lost during the port check gives a time in the past */
         i->run.lease_us = until_of(c, i) ? until_of(c, i) : 1;
     i->lease.told_us = i->run.lease_us;
     i->lease.told_running = false;

@@ -9,22 +9,22 @@
 #include "core/control/host/local.h"
 
 #define FENCING_GRACE                                                                              \
-    (5 * KITH_SEC) /* at most, after the end of the lease: the failover waits for it */
+    (5 * KITH_SEC) /* Maximum grace period after the lease expires. A failover waits this long. */
 
 struct context;
 
-/* Whether it mounts a volume of a copy set. */
+/* Whether the instance mounts a volume of a copy set. */
 bool fencing_applies(const struct context *c, const struct local *i);
-/* Whether this host is the volume's home and has it in its place. */
+/* Whether this host has opened the volume's pool generation. Always true for a volume outside the pool. */
 bool fencing_is_open(const struct context *c, const struct volume *v);
-/* Why nothing may start on it now, to follow "waits for the volume NAME"; NULL: it may. */
+/* Returns why no instance may start on the volume now, as a suffix for "waits for the volume NAME", or NULL. */
 const char *fencing_awaits(const struct context *c, const struct turn *t, const struct volume *v);
-/* Whether what runs on it has to stop. */
+/* Whether the instances that use the volume must stop, because the lease is expiring. */
 bool fencing_forbids(const struct context *c, const struct turn *t, const struct volume *v);
 
-/* Fills in the lease of i->run, also that of `partition: quorum`. */
+/* Sets the lease expiry in i->run, from the volumes and from `partition: quorum`. */
 void fencing_begin(const struct context *c, struct local *i);
-/* Tells kith-run of a renewal. `at_us` is lowered to when fencing_forbids() may change by time alone. */
+/* Sends lease renewals to kith-run. Lowers *at_us to when the result of fencing_forbids() may change. */
 void fencing_settle(const struct context *c, struct turn *t, struct local *i, kith_time *at_us);
 
 #endif

@@ -5,7 +5,7 @@
 #include "core/control/placement/hold.h"
 #include "core/control/placement/place.h"
 
-/* To another host, as its placement says. */
+/* Whether the placement names another host as the target of a move. */
 static bool is_to_move(const struct context *c, const struct placement *p)
 {
     return !ulid_is_zero(&p->row.to) && !ulid_equal(&p->row.to, &c->self);
@@ -42,7 +42,7 @@ bool handing_is_hopeless(const struct local *i)
            (i->state == INSTANCE_STATE_REFUSED && i->run_retried);
 }
 
-/* It has moved here, and has not been healthy here yet. */
+/* After a move to this host: confirms it once the instance has started successfully, or moves the slot back. */
 static void settle_in(struct context *c, struct turn *t, const struct local *i,
                       const struct placement *p)
 {
@@ -165,7 +165,7 @@ static bool has_process(const struct locals *locals, const struct ulid *service)
     return false;
 }
 
-/* Nothing holds a run back. A run between the last pass and the handover changes run_ms, and the move starts over. */
+/* A move does not delay runs. A run between the last pass and the handover changes run_ms, and the move starts over. */
 static struct slot_handed hand_job(const struct locals *locals, struct context *c, struct turn *t,
                                    const struct ulid *to, const struct slot_hand *request)
 {
@@ -201,12 +201,12 @@ bool handing_holds(const struct context *c, const struct local *i, kith_time now
     const struct placement *p = local_named(c, i);
 
     if (p && (!is_to_move(c, p) || !node_lives(&c->catalog, &p->row.to)))
-        return false; /* give() refuses a slot that has run since */
+        return false; /* transfer_slot() refuses a slot that has run since the last pass */
     *ret_until_us = i->handed_until_us;
     return true;
 }
 
-/* ---- the other host ---- */
+/* ---- requests from the target host ---- */
 
 static void end(struct context *c, struct turn *t, struct local *i, const struct ulid *to)
 {
@@ -220,7 +220,7 @@ static void end(struct context *c, struct turn *t, struct local *i, const struct
     arena_deinit(&mem);
 }
 
-/* No process uses the data, and none starts. */
+/* Whether no process uses the data and none may start. */
 static bool rests(const struct locals *locals, const struct turn *t, const struct local *i)
 {
     return t->now_us < i->handed_until_us && !data_dirs_are_used(locals, &i->service, &i->slot);
@@ -241,7 +241,7 @@ static int64_t last_start_ms(const struct locals *locals, const struct local *i)
     return last_ms;
 }
 
-/* Nothing was written since the data were brought. */
+/* Hands the slot over, provided that no process has run since the last pass. */
 static bool give(const struct locals *locals, struct context *c, struct turn *t,
                  const struct local *i, const struct ulid *to, const struct slot_hand *request)
 {

@@ -18,27 +18,30 @@ struct place;
 
 #define HANDING_ENDS                                                                               \
     3u /* exits without ever being healthy, after which a host counts as unable to run it */
-#define HANDING_HOLD (8 * KITH_SEC) /* four times ARRIVAL_HOLD */
+#define HANDING_HOLD (8 * KITH_SEC) /* four times ARRIVAL_KEEPALIVE */
 #define HANDING_OFFER                                                                              \
-    (5 * KITH_SEC) /* a host for what is to leave a drained one is looked for so often */
+    (5 * KITH_SEC) /* interval between searches for a target host during a drain */
 
-/* It goes without data. */
+/* Whether the instance must leave this host and has no data to take along. */
 bool handing_leaves(const struct context *c, const struct local *i);
-/* Its host is drained, and it has data: says where it is to move to. */
+/* For an instance with data: writes the target host into its placement if it must move, because of a drain, its
+ * volumes or a failed move. */
 void handing_offer(struct place *place, struct context *c, struct turn *t, struct local *i,
                    kith_time *at_us);
 /* The same for the data of jobs. */
 void handing_offer_jobs(struct place *place, struct context *c, struct turn *t);
-/* Has the data of a job, which has a placement, move to a host. False: the row could not be written. */
+/* Starts moving a job's data to a host. The job must have a placement. Returns false if the row could not be
+ * written. */
 bool handing_send_job(struct context *c, struct turn *t, const struct service *s,
                       const struct ulid *to, const struct ulid *cause);
-/* It has not come up on this host, and is not going to. */
+/* Whether the instance has failed to start on this host, and further attempts are pointless. */
 bool handing_is_hopeless(const struct local *i);
-/* It is not to start now; *ret_until_us: until then at least, or until the move is off or its target dead. */
+/* Whether a handover forbids a start now. The hold lasts until *ret_until_us at least, unless the move is cancelled
+ * or its target dies. */
 bool handing_holds(const struct context *c, const struct local *i, kith_time now_us,
                    kith_time *ret_until_us);
 
-/* Message slot_hand. */
+/* Handles slot_hand from the target host. */
 void handing_asked(struct locals *locals, struct context *c, struct turn *t,
                    const struct incoming *in);
 

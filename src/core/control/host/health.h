@@ -15,34 +15,34 @@
 #include "lib/base/time.h"
 
 #define HEALTH_QUICK   (100 * KITH_MS) /* between checks while starting, if `every` is not shorter */
-#define HEALTH_EVERY   (1 * KITH_SEC)  /* where a specification says nothing */
+#define HEALTH_EVERY   (1 * KITH_SEC)  /* default interval */
 #define HEALTH_TIMEOUT (1 * KITH_SEC)
-#define HEALTH_LOST    (5 * KITH_SEC) /* beyond the time-out: the answer will not come any more */
+#define HEALTH_LOST    (5 * KITH_SEC) /* after the timeout plus this, the result counts as lost */
 
 struct health {      /* zeroed: no process */
-    uint64_t number; /* of the last check asked for */
-    uint64_t salt;   /* its owner's, and kept; 0: no jitter */
-    bool asked;      /* and it is not answered */
-    bool healthy;    /* by the checks so far */
+    uint64_t number; /* of the last check started */
+    uint64_t salt;   /* set by the owner, and kept across processes; 0: no jitter */
+    bool asked;      /* the last check has no result yet */
+    bool healthy;
     bool began;
     kith_time began_us;
-    uint32_t passes, fails; /* in a row */
-    kith_time next_us; /* the next check, or the moment at which the asked one counts as lost */
+    uint32_t passes, fails; /* consecutive */
+    kith_time next_us;      /* when the next check is due, or the pending check counts as lost */
 };
 
 void health_begin(struct health *h, kith_time now_us); /* a process runs: the first check is due */
 void health_end(struct health *h);
-/* It goes by another check from now on: that has to pass or fail by itself. */
+/* Call when the check has been replaced. Resets the counters, so that the new check must reach its own thresholds. */
 void health_renew(struct health *h, kith_time now_us);
-/* The next check is due now, unless one is under way. */
+/* Makes the next check due now, unless one is pending. */
 void health_soon(struct health *h, kith_time now_us);
-/* Due: count it as asked and return its number; 0: not due. */
+/* If a check is due, marks it as pending and returns its number. Otherwise returns 0. */
 uint64_t health_ask(struct health *h, const struct check_spec *check, kith_time now_us);
 kith_time health_deadline(const struct health *h); /* KITH_NEVER: no process */
 uint32_t health_timeout_ms(const struct check_spec *check);
 /* Whether a check with a start period has failed for so long since the start that the instance is unhealthy. */
 bool health_is_overdue(const struct health *h, const struct check_spec *check, kith_time now_us);
-/* A result. True: `h->healthy` has changed. */
+/* Applies a result. Returns true if `h->healthy` has changed. */
 bool health_result(struct health *h, const struct check_spec *check, uint64_t number, bool ok,
                    bool starting, kith_time now_us);
 

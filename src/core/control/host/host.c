@@ -27,16 +27,16 @@
 #include "core/control/services/claims.h"
 #include "lib/base/plant.h"
 
-/* What is to become of an instance. */
+/* What the host must do with an instance. */
 enum fate {
     FATE_RUN,
-    FATE_YIELD,         /* to another one of its slot, if that is healthy and older (yield.h) */
-    FATE_STOP,          /* at once: it is not wanted here any more */
-    FATE_STOP_IN_ORDER, /* what needs it goes first */
+    FATE_YIELD,         /* to another instance of its slot that is healthy and older (yield.h) */
+    FATE_STOP,          /* immediately: it is no longer wanted here */
+    FATE_STOP_IN_ORDER, /* after its dependents */
 };
 
-/* Nobody is to have this slot, by what is known here, too: a decision to that end may be older than the count that
- * wants it again. */
+/* Whether the slot has no host and is not wanted. The count is checked too, since it may have been raised after the
+ * placement was cleared. */
 static bool is_surplus(const struct context *c, const struct service *s, const struct local *i)
 {
     const struct placement *p = local_placement(c, i);
@@ -44,7 +44,8 @@ static bool is_surplus(const struct context *c, const struct service *s, const s
     return (!p || ulid_is_zero(&p->row.node)) && !service_wants_slot(&c->catalog, s, &i->slot);
 }
 
-/* Its host leaves, and another one can take its place first. What has its data here, or belongs to the host, cannot. */
+/* On a leaving host: whether another host can take the slot over before the instance stops. That is impossible for a
+ * slot with local data or a per-host slot. */
 static bool hands_over(const struct context *c, const struct service *s, const struct local *i,
                        kith_time now_us)
 {
@@ -71,7 +72,7 @@ static enum fate fate(const struct context *c, const struct turn *t, const struc
     }
     if (s && s->unread)
         return FATE_RUN;
-    if (!s || !s->known) { /* it was taken up, so its service was known: that is gone */
+    if (!s || !s->known) { /* the service was known at admission, so it has been deleted */
         *ret_why = "its service is removed";
         return FATE_STOP;
     }
@@ -110,7 +111,8 @@ static const struct local *neighbour(const struct locals *locals, const struct l
     return NULL;
 }
 
-/* One that goes on running has the slot, and the placement is to name that. One that ends is waited for. */
+/* Refuses the instance if another one of its slot is up here: the placement should name that one. An instance that
+ * is stopping is waited for instead. */
 static bool refuse_beside(struct locals *locals, struct context *c, struct turn *t, struct local *i)
 {
     const struct local *other = neighbour(locals, i);
@@ -129,12 +131,12 @@ static void take_up(struct locals *locals, struct context *c, struct turn *t,
 
     if (i) {
         if (slot_compare(&i->slot, &p->slot) != 0 && !local_named(c, i)) {
-            i->slot = p->slot; /* it takes over that one (spare.h) */
+            i->slot = p->slot; /* the instance is reassigned to this slot (spare.h) */
             local_write(c, t, i);
         }
         if (i->run_ms && !i->started_ms && i->state == INSTANCE_STATE_REFUSED &&
             p->epoch != i->epoch) {
-            i->state = INSTANCE_STATE_STOPPED; /* placed here again: it is looked at once more */
+            i->state = INSTANCE_STATE_STOPPED; /* placed here again, so it gets another attempt */
             i->run_attempt += i->run_attempt != 0;
         }
         i->epoch = p->epoch;
@@ -176,8 +178,7 @@ static void take_up_all(struct locals *locals, struct context *c, struct turn *t
     }
 }
 
-/* It waits after an end by itself; what the service is to run now is something else, or a person asked for a
- * restart. */
+/* Cancels the restart backoff after a new specification or a manual restart. */
 static void forget_wait(const struct context *c, const struct turn *t, struct local *i)
 {
     const struct service *s = catalog_get(&c->catalog, &i->service);
@@ -253,7 +254,8 @@ static void try_start(struct place *place, struct locals *locals, struct context
         lifecycle_begin(locals, c, t, i);
 }
 
-/* A stopped or failed one gets another chance by a start, a new specification, a person's restart. */
+/* A stopped or failed instance is started again after a start of its service, a new specification or a manual
+ * restart. */
 static bool has_new_chance(const struct context *c, const struct turn *t, const struct local *i)
 {
     const struct service *s = catalog_get(&c->catalog, &i->service);
@@ -275,7 +277,7 @@ static void run_idle(struct place *place, struct locals *locals, struct context 
     if (i->state != INSTANCE_STATE_PENDING) {
         if (!local_take_spec(c, t, i))
             return;
-        i->done = false; /* else its last exit would count as the result of what it is to run now */
+        i->done = false; /* or the last exit would count as the result of the next process */
         restart_forget(&i->history);
         i->retry_us = t->now_us;
         if (!admission_neighbours(locals, c, i) || !admission_admit(locals, c, i)) {
@@ -370,11 +372,11 @@ static void stop(struct locals *locals, struct context *c, struct turn *t, struc
         fetching_end(t, i);
         break;
     case PHASE_CLAIMING:
-        break; /* the answer comes soon, then it is one of the others */
+        break; /* the port check ends soon, and the phase changes */
     }
 }
 
-/* Its slot's placement does not name it. */
+/* For an instance that its slot's placement does not name. */
 static void yield(struct locals *locals, struct context *c, struct turn *t, struct local *i,
                   const char *why, kith_time *at_us)
 {
@@ -382,7 +384,8 @@ static void yield(struct locals *locals, struct context *c, struct turn *t, stru
     bool placed = p && !ulid_is_zero(&p->row.node);
 
     if (i->phase == PHASE_UP && i->renews && rolling_is_current(c, t, i))
-        renew(c, t, i, false); /* the other one did not get well, and what runs here is wanted */
+        /* The replacement never became healthy, and this version is wanted again. */
+        renew(c, t, i, false);
     if (i->phase != PHASE_UP)
         stop(locals, c, t, i, /* in_order= */ false, why);
     else if (!placed)
@@ -395,7 +398,8 @@ static void yield(struct locals *locals, struct context *c, struct turn *t, stru
         lifecycle_stop(c, t, i, /* again= */ false, why);
 }
 
-/* Its slot has moved. Its data are removed or retained once the successor is healthy (data_dirs.h). */
+/* Whether the instance left data here when its slot moved. The data is removed or retained once the successor is
+ * healthy (data_dirs.h). */
 static bool has_copy(const struct context *c, const struct local *i)
 {
     const struct placement *p = local_placement(c, i);
@@ -403,7 +407,7 @@ static bool has_copy(const struct context *c, const struct local *i)
     return !ulid_is_zero(&i->data) && hold_counts(i->spec) && p && !ulid_is_zero(&p->row.node);
 }
 
-/* True: it was dropped. */
+/* Deletes a finished instance whose record is no longer needed. Returns true if `i` was freed. */
 static bool retire(struct locals *locals, struct context *c, struct turn *t, struct local *i,
                    kith_time *at_us)
 {
@@ -427,7 +431,7 @@ static bool retire(struct locals *locals, struct context *c, struct turn *t, str
     return true;
 }
 
-/* It is to go, and another one takes its place first. */
+/* `given_up` asks the coordinator to place a replacement before this instance stops. */
 static void give_up(struct context *c, struct turn *t, struct local *i)
 {
     bool goes = (c->leaving && !c->halting) || handing_leaves(c, i);
@@ -483,7 +487,7 @@ static enum fate look_at(struct place *place, struct locals *locals, struct cont
     return is;
 }
 
-/* False: it was dropped. */
+/* Returns false if `i` was freed. */
 static bool settle_one(struct place *place, struct locals *locals, struct context *c,
                        struct turn *t, struct local *i)
 {

@@ -19,15 +19,16 @@ struct place;
 #define HOST_HOLD     (1500 * KITH_MS)
 #define HOST_CATCH_UP (10 * KITH_SEC)
 #define HOST_HANDOVER                                                                              \
-    (30 * KITH_SEC) /* whoever leaves waits so long for others to take over what runs here */
+    (30 * KITH_SEC) /* a leaving host waits this long for other hosts to take over its instances */
 #define HOST_RETAIN                                                                                \
-    (60 * KITH_SEC) /* how long an ended instance that is not wanted any more is shown */
+    (60 * KITH_SEC) /* how long a stopped instance that is no longer wanted stays visible */
 
-/* Takes up placements, starts, stops, restarts. Says in locals->at_us when to come again, and in context->rests whether
- * it need not come for rows of other hosts. `all`: something has changed; else it looks only at what is due. */
+/* Admits new placements, and starts, stops and restarts instances. Sets locals->at_us to when to call again, and
+ * records in the context whether all instances are stable (local_is_stable()). `all`: something has changed, so
+ * visit all instances, and not only those that are due. */
 void host_settle(struct place *place, struct locals *locals, struct context *c, struct turn *t,
                  bool all);
-/* No process of this host is left, and whoever waits for that knows. */
+/* Whether no process is left on this host, and no lease release is pending. */
 bool host_idle(const struct locals *locals);
 /* See control_grace_end(). */
 kith_time host_grace_end(const struct locals *locals);

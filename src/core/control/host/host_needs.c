@@ -70,7 +70,7 @@ bool host_needs_are_there(struct context *c, struct turn *t, struct local *i, ki
 
 enum standing { STANDING_THERE, STANDING_UNSURE, STANDING_LOST };
 
-/* Not one whose slot has been given to another host: that is gone, however soon the next one serves. */
+/* Ignores an instance whose slot was given to another host: it is gone, however soon its successor serves. */
 static bool any_says_it_runs(const struct catalog *c, const struct service *s)
 {
     const struct instance *i;
@@ -85,7 +85,8 @@ static bool any_says_it_runs(const struct catalog *c, const struct service *s)
 static enum standing standing_of(const struct context *c, const struct edge_view *e,
                                  kith_time now_us, kith_time *at_us)
 {
-    kith_time sure_us = c->started_us + HOST_HOLD; /* until then others may not have been heard */
+    /* Until then, rows of other hosts may be missing. */
+    kith_time sure_us = c->started_us + HOST_HOLD;
 
     if (e->held || (e->to && (!service_can_be_lost(&c->catalog, e->to) ||
                               service_ready(&c->catalog, e->to, now_us, at_us))))
@@ -110,7 +111,7 @@ static bool waited_for(const struct local *i, struct bytes name)
     return false;
 }
 
-/* It would start again at once. */
+/* Whether a restart would not have to wait for any needed service. */
 static bool could_start(const struct context *c, const struct local *i, kith_time now_us,
                         kith_time *at_us)
 {
@@ -125,7 +126,7 @@ static bool could_start(const struct context *c, const struct local *i, kith_tim
 struct lacks {
     struct bytes names[SERVICE_SPEC_NEEDS_MAX_ITEMS];
     uint32_t count;
-    bool news;              /* one of them it did not wait for until now */
+    bool news;              /* one of them was not missing before */
     struct bytes stops_for; /* empty: none */
     struct bytes restarts_for;
 };

@@ -15,10 +15,10 @@
 
 struct local;
 
-/* PHASE_IDLE. True: everything it needs is there. Else the row says what it waits for. In both functions *at_us is
- * lowered to when time alone will change the answer. */
+/* For PHASE_IDLE. Returns true if all dependencies are available; otherwise the row shows which are missing. Both
+ * functions lower *at_us to when the result may change without an event. */
 bool host_needs_are_there(struct context *c, struct turn *t, struct local *i, kith_time *at_us);
-/* PHASE_UP. False: it was told to end. */
+/* For PHASE_UP. Applies `on_loss`. Returns false if it has begun to stop the instance. */
 bool host_needs_follow(struct context *c, struct turn *t, struct local *i, kith_time *at_us);
 
 #endif

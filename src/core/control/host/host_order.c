@@ -18,14 +18,14 @@ uint32_t host_order_waits(const struct context *c, const struct service_spec *sp
         const struct service *need = catalog_find(&c->catalog, spec->needs[k]);
 
         if (need && self && graph_edge_state(c->catalog.graph, &self->id, &need->id) == GRAPH_HELD)
-            continue; /* it would close a cycle: not acted on, and shown */
+            continue; /* an edge that would close a cycle is reported but not enforced */
         if (!need || !service_ready(&c->catalog, need, now_us, at_us))
             names[count++] = arena_bytes(mem, spec->needs[k]);
     }
     return count;
 }
 
-/* Something of it runs, and is to stop. */
+/* Whether the dependent service has a running instance that must stop. */
 static bool is_ending(const struct context *c, const struct service *user)
 {
     bool all = c->halting || c->leaving || !service_active(&c->catalog, user);

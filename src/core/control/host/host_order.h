@@ -7,8 +7,8 @@
  */
 #include "core/control/common/context.h"
 
-/* Needed services that it has to wait for: names, in mem, in the order of the specification. When time
- * alone will change the answer, *at_us is lowered to then. */
+/* Lists the needed services that are not ready, in the order of the specification, allocated in mem. Returns their
+ * number. Lowers *at_us to when the result may change without an event. */
 uint32_t host_order_waits(const struct context *c, const struct service_spec *spec,
                           kith_time now_us, struct arena *mem, const struct bytes **ret_names,
                           kith_time *at_us);

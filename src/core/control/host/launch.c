@@ -19,7 +19,7 @@ const struct bound_port *launch_port(const struct local *i, struct bytes name)
     return NULL;
 }
 
-/* The fixed port, the one it had before, or the next free one. 0: none. */
+/* Returns the fixed port, the instance's previous port, or the next free one; 0 if there is none. */
 static uint16_t choose_port(struct locals *locals, const struct turn *t, const struct local *i,
                             const struct port_spec *spec)
 {
@@ -139,7 +139,7 @@ void launch_resolve(struct context *c, struct local *i)
     if (attaching_has_namespace(spec) && !spec->container.hostname.len)
         i->run.container.hostname =
             attachment_hostname(i->network.joined_pid ? &i->network.joined : &i->id, &i->run_mem);
-    i->run.container.hosts_n = 0; /* a file: rendering.h */
+    i->run.container.hosts_n = 0; /* rendered as a file instead (rendering.h) */
     i->run.container.listens = listens;
     i->run.container.listens_n = listens_n;
     buf_deinit(&slot);

@@ -5,17 +5,17 @@
 
 struct context;
 
-/* In the environment of what runs by a lease: its fencing number. */
+/* Environment variable with the fencing number, for instances that need a lease. */
 #define LAUNCH_FENCE   "KITH_FENCE"
-#define LAUNCH_HOOK_MS 30000u /* for what runs before a start or a stop, where nothing is said */
+#define LAUNCH_HOOK_MS 30000u /* default timeout of the before_start and before_stop hooks */
 
-/* Holds a port for each that its specification names. False: there are none left, and it says so. */
+/* Reserves a port for each port in the specification. If none is free, sets the instance's reason and returns false. */
 bool launch_choose_ports(struct locals *locals, const struct turn *t, struct local *i);
-/* The one of this name that it has; NULL: none. */
+/* Returns the instance's port of this name, or NULL. */
 const struct bound_port *launch_port(const struct local *i, struct bytes name);
-/* What its variables stand for now. */
+/* Returns the current values of the instance's variables. */
 struct values launch_values(const struct context *c, const struct local *i);
-/* What runs beside it, with these. */
+/* Returns a copy of the hook with its variables resolved, allocated in mem. */
 struct hook_spec launch_hook(const struct values *v, const struct hook_spec *hook,
                              struct arena *mem);
 /* Fills in i->run, with all variables resolved: before a start, and when it was found running after a restart of the

@@ -14,12 +14,12 @@ bool lease_is_needed(const struct local *i)
     return i->spec && i->spec->partition == PARTITION_QUORUM;
 }
 
-/* ---- its row ---- */
+/* ---- the lease row ---- */
 
-struct held { /* the row, as it is known here; number 0: there is none */
+struct held { /* the row as known on this host; number 0: there is none */
     struct lease_row row;
-    kith_time over_us; /* whoever had it has surely ended then */
-    bool ours;         /* it names this instance, which has not ended */
+    kith_time over_us; /* by then the holder has certainly stopped */
+    bool ours;         /* the row names this instance, and is not released */
 };
 
 static struct held look_at(const struct context *c, const struct local *i, const struct ulid *id)
@@ -41,7 +41,7 @@ static bool uses_names(const struct context *c)
            !PLANTED(PLANT_NO_NAME_LEASE);
 }
 
-/* The row for the slot of its service's name. The name outlasts the removal of the service. */
+/* Reads the second row, which is keyed by the service's name and outlasts the removal of the service. */
 static struct held look_at_name(const struct context *c, struct local *i)
 {
     const struct service *s = catalog_get(&c->catalog, &i->service);
@@ -58,14 +58,14 @@ static uint64_t next_name_number(const struct context *c, const struct held *nam
     return uses_names(c) ? named->row.number + 1 : 0;
 }
 
-/* Another instance may still run by it. */
+/* Whether another instance may still be running under this lease. */
 static bool is_taken(const struct turn *t, const struct held *held)
 {
     return !held->ours && t->now_us < held->over_us && !PLANTED(PLANT_LEASE_TAKEN);
 }
 
-/* What was asked for and not answered is asked again as it was: whichever of them is granted, the answer is known by
- * its time. After LEASE_FRESH that would be old, and the time counts from now. */
+/* An unanswered request is repeated unchanged, so that its timestamp identifies the grant whichever copy succeeds.
+ * After LEASE_FRESH the request gets a new timestamp. */
 static void ask(struct locals *locals, const struct turn *t, struct local *i, enum lease_step step,
                 const struct lease_row *row, uint64_t name_number, kith_time *at_us)
 {
@@ -119,11 +119,11 @@ static void say_wait(struct context *c, struct turn *t, struct local *i, const s
     else if (t->now_us >= i->lease.since_us + LEASE_QUIET)
         say_votes(c, i);
     else
-        return; /* usually it takes some milliseconds, and nobody need hear of it */
+        return; /* a grant usually takes milliseconds, which is not worth a row write */
     local_write(c, t, i);
 }
 
-/* Higher than any before, also of a service of that name that was removed. */
+/* Higher than any earlier fencing number, including those of a removed service of the same name. */
 static uint64_t next_fence(const struct turn *t, const struct local *i, const struct held *held,
                            const struct held *named)
 {
@@ -134,7 +134,7 @@ static uint64_t next_fence(const struct turn *t, const struct local *i, const st
     return last >= from ? last + 1 : from;
 }
 
-/* Until everything that the process started is killed at the latest. */
+/* The time from a request until all processes of the instance have certainly been killed. */
 static uint32_t lasts_ms(const struct service_spec *spec)
 {
     uint64_t ms = (uint64_t)(LEASE_TERM + LEASE_SPARE) / KITH_MS + stopping_policy(spec).grace_ms;
@@ -150,13 +150,13 @@ bool lease_may_start(struct locals *locals, struct context *c, struct turn *t, s
     const struct held *awaited = is_taken(t, &held) ? &held : &named;
 
     if (is_granted(t, l, &held)) {
-        l->step = LEASE_RESTS; /* for this one start */
+        l->step = LEASE_RESTS; /* a grant is good for one start */
         l->awaits = l->lapsed = false;
         l->until_us = held.row.asked_us + LEASE_TERM;
         l->fence = held.row.fence;
         return true;
     }
-    /* Nothing of ours runs. */
+    /* This instance has no process, so only another holder must be waited for. */
     l->awaits = is_taken(t, awaited);
     if (l->awaits) {
         *at_us = kith_time_min(*at_us, awaited->over_us);
@@ -173,18 +173,19 @@ bool lease_may_start(struct locals *locals, struct context *c, struct turn *t, s
     return false;
 }
 
-/* ---- keep ---- */
+/* ---- renewal ---- */
 
 static void extend(const struct context *c, struct turn *t, struct local *i,
                    const struct lease_row *row)
 {
     kith_time until_us = row->asked_us + LEASE_TERM;
 
-    if (row->asked_us > t->boot_us || until_us <= i->lease.until_us) /* of an earlier boot; known */
+    /* From an earlier boot, or already applied. */
+    if (row->asked_us > t->boot_us || until_us <= i->lease.until_us)
         return;
     i->lease.until_us = until_us;
     i->lease.fence = row->fence;
-    if (fencing_applies(c, i)) /* it tells kith-run the earlier of two ends */
+    if (fencing_applies(c, i)) /* fencing_settle() sends the earliest of all expiries */
         return;
     effects_add(t->out, &(struct effect){
                             .kind = EFFECT_LEASE,
@@ -226,7 +227,7 @@ static void keep(struct locals *locals, struct context *c, struct turn *t, struc
     struct lease *l = &i->lease;
     struct held held = look_at(c, i, &i->service);
 
-    if (l->lapsed) /* kith-run may have decided so, too */
+    if (l->lapsed) /* final, since kith-run may be stopping the process too */
         return;
     if (held.row.number && !held.ours) {
         if (i->phase == PHASE_UP)
@@ -246,7 +247,7 @@ static void keep(struct locals *locals, struct context *c, struct turn *t, struc
     l->lapsed = true;
     stop(c, t, i, "its lease has expired: a majority of the voters must renew it");
 }
-/* ---- end ---- */
+/* ---- release ---- */
 
 static void give_back(struct locals *locals, struct context *c, struct turn *t, struct local *i,
                       kith_time *at_us)
@@ -260,7 +261,7 @@ static void give_back(struct locals *locals, struct context *c, struct turn *t, 
         l->ends = false;
         return;
     }
-    want.number = held.ours ? want.number + 1 : 0; /* that row is deleted with its service */
+    want.number = held.ours ? want.number + 1 : 0; /* the first row is deleted with its service */
     want.ended = true;
     ask(locals, t, i, LEASE_ENDS, &want, named.ours ? named.row.number + 1 : 0, at_us);
     l->ends = t->now_us < l->since_us + LEASE_ENDED;

@@ -26,22 +26,22 @@
 struct local;
 struct locals;
 
-#define LEASE_TERM  (12 * KITH_SEC) /* a daemon that restarts is away for less */
+#define LEASE_TERM  (12 * KITH_SEC) /* longer than a daemon restart takes */
 #define LEASE_RENEW (3 * KITH_SEC)
-#define LEASE_FRESH (4 * KITH_SEC)  /* a process starts by none that was asked for earlier */
-#define LEASE_AGAIN (500 * KITH_MS) /* what is not answered is asked again */
-#define LEASE_LAST  (200 * KITH_MS) /* before its end it is renewed no more */
-#define LEASE_QUIET (1 * KITH_SEC)  /* nobody need hear that it is waited for */
-#define LEASE_SPARE (1 * KITH_SEC)  /* after its grace, until everything is killed */
-#define LEASE_ENDED (3 * KITH_SEC)  /* a daemon that ends waits so long until others know */
+#define LEASE_FRESH (4 * KITH_SEC)  /* a grant for an older request does not allow a start */
+#define LEASE_AGAIN (500 * KITH_MS) /* interval for repeating an unanswered request */
+#define LEASE_LAST  (200 * KITH_MS) /* the instance is stopped this long before the expiry */
+#define LEASE_QUIET (1 * KITH_SEC)  /* a shorter wait is not shown in the instance's row */
+#define LEASE_SPARE (1 * KITH_SEC)  /* time to kill all processes after the grace period */
+/* A stopping daemon waits this long for a release to be decided. */
+#define LEASE_ENDED (3 * KITH_SEC)
 
-/* Whether this instance needs one. */
 bool lease_is_needed(const struct local *i);
-/* PHASE_IDLE, and all else is there. False: it waits for its lease. */
+/* For PHASE_IDLE, as the last precondition of a start. Requests the lease, and returns true once it is granted. */
 bool lease_may_start(struct locals *locals, struct context *c, struct turn *t, struct local *i,
                      kith_time *at_us);
-/* Renews it while there is a process, ends that in time, and gives the lease back. `at_us` is lowered to when to come
- * again. */
+/* Renews the lease while a process runs, stops the process before the lease expires, and releases the lease
+ * afterwards. Lowers *at_us to when to call again. */
 void lease_settle(struct locals *locals, struct context *c, struct turn *t, struct local *i,
                   kith_time *at_us);
 

@@ -57,7 +57,7 @@ static void start(struct context *c, struct turn *t, struct local *i)
     rebind_begin(i);
     app_token_renew(c, t, i);
     launch_resolve(c, i);
-    if (!unsealing_begin(c, t, i, &mem)) { /* since its ports were tried */
+    if (!unsealing_begin(c, t, i, &mem)) { /* a secret became unavailable during the port check */
         arena_deinit(&mem);
         return;
     }
@@ -88,7 +88,7 @@ static void start(struct context *c, struct turn *t, struct local *i)
     local_intend(t, i);
     effects_add(t->out, &(struct effect){
                             .kind = EFFECT_START, .wait = state_token(t->state), .start = i->run});
-    i->run.files_n = 0; /* they lie in mem */
+    i->run.files_n = 0; /* the files are allocated in mem */
     unsealing_end(i);
     arena_deinit(&mem);
 }
@@ -109,8 +109,8 @@ void lifecycle_begin(struct locals *locals, struct context *c, struct turn *t, s
 {
     if (!admission_devices(locals, c, i) || !launch_choose_ports(locals, t, i))
         lifecycle_rest(locals, c, t, i, INSTANCE_STATE_REFUSED);
-    else if (i->ports_n && !attaching_has_namespace(i->spec) &&
-             !PLANTED(PLANT_PORT_TWICE)) /* trying it would catch that one */
+    else if (i->ports_n && !attaching_has_namespace(i->spec) && !PLANTED(PLANT_PORT_TWICE))
+        /* The port check would mask the injected fault. */
         claim(c, t, i);
     else
         start(c, t, i);
@@ -142,10 +142,10 @@ void lifecycle_claimed(struct locals *locals, struct context *c, struct turn *t,
     if (!e->ports_n && i->state == INSTANCE_STATE_PENDING && !c->leaving && !c->halting &&
         !mounting_awaits(locals, c, t, i))
         start(c, t, i);
-    /* else host_settle() looks at it again */
+    /* Otherwise host_settle() decides again. */
 }
 
-/* Also how it ended before, which else would be told for the moments between its starts only. */
+/* Includes how the previous process exited, which would otherwise be visible only between two starts. */
 static void say_up(struct local *i, const char *how)
 {
     struct buf before = {0};
@@ -158,7 +158,7 @@ static void say_up(struct local *i, const char *how)
     buf_deinit(&before);
 }
 
-/* Another host has it up, as it is to be here. */
+/* Whether the same version is healthy on another host. */
 static bool runs_elsewhere(const struct context *c, const struct local *i)
 {
     const struct service *s = catalog_get(&c->catalog, &i->service);
@@ -174,7 +174,7 @@ static bool runs_elsewhere(const struct context *c, const struct local *i)
     return false;
 }
 
-/* Where that is this host's own trouble, others are to take it. */
+/* If this host is the cause, the instance is refused, so that another host takes the slot. */
 static void not_started(struct locals *locals, struct context *c, struct turn *t, struct local *i,
                         const struct event_started *e)
 {
@@ -207,7 +207,7 @@ static void not_started(struct locals *locals, struct context *c, struct turn *t
     buf_deinit(&how);
 }
 
-/* EVENT_STARTED says that it waits. */
+/* Handles an EVENT_STARTED that only reports the progress of a fetch. */
 static void fetching_say(struct context *c, struct turn *t, struct local *i,
                          const struct event_started *e)
 {
@@ -275,7 +275,7 @@ void lifecycle_exited(struct locals *locals, struct context *c, struct turn *t, 
         i->retry_us = t->now_us;
         local_write(c, t, i);
     } else {
-        if (!i->killed && !i->ends_as) /* else its reason says more */
+        if (!i->killed && !i->ends_as) /* otherwise the current reason is more informative */
             local_say(i, "%s", buf_cstr(&how));
         lifecycle_rest(locals, c, t, i, i->ends_as ? i->ends_as : INSTANCE_STATE_STOPPED);
     }
@@ -283,13 +283,13 @@ void lifecycle_exited(struct locals *locals, struct context *c, struct turn *t, 
     buf_deinit(&how);
 }
 
-/* kith-run first runs that, and then hands the signal on. */
+/* The timeout of the before_stop hook, which kith-run runs before it forwards the signal. */
 static uint32_t hook_ms(const struct local *i)
 {
     return i->run.before_stop.argv_n ? i->run.before_stop.timeout_ms : 0;
 }
 
-/* Its grace begins with the signal, also when this host stood still meanwhile. */
+/* The grace period counts from the actual signal, even if this host stalled before sending it. */
 static void tell_end(struct turn *t, struct local *i)
 {
     struct stop_policy stop = stopping_policy(i->spec);
@@ -299,11 +299,11 @@ static void tell_end(struct turn *t, struct local *i)
     lifecycle_signal(t, &i->id, stop.signal);
 }
 
-/* It has not heard of its end yet. */
+/* Cancels a stop whose signal has not been sent. */
 static void go_on(struct context *c, struct turn *t, struct local *i, const char *why)
 {
     i->phase = PHASE_UP;
-    i->state = INSTANCE_STATE_RUNNING; /* else it would have been told at once */
+    i->state = INSTANCE_STATE_RUNNING; /* only a running instance has its signal delayed */
     i->again = i->leaves = false;
     i->tell_us = 0;
     checking_resume(i, t->now_us);
@@ -317,7 +317,7 @@ void lifecycle_keep(struct context *c, struct turn *t, struct local *i)
         go_on(c, t, i, "its slot is wanted again");
 }
 
-/* False: it is to end all the same. */
+/* Cancels a pending restart that should no longer happen. Returns whether it did. */
 static bool is_kept(struct context *c, struct turn *t, struct local *i)
 {
     const char *why = i->again && !i->ill && !i->waits_n ? rolling_is_off(c, t, i) : NULL;
@@ -374,7 +374,7 @@ void lifecycle_await_end(struct context *c, struct turn *t, struct local *i)
     local_write(c, t, i);
 }
 
-/* Its grace is over. Said once, however often it has to be told. */
+/* Sends SIGKILL after the grace period. Only the first attempt is reported. */
 static void kill_it(struct context *c, struct turn *t, struct local *i)
 {
     struct stop_policy stop = stopping_policy(i->spec);
@@ -402,7 +402,7 @@ void lifecycle_time(struct context *c, struct turn *t, struct local *i)
         kill_it(c, t, i);
     if (i->phase == PHASE_UP)
         checking_time(c, t, i);
-    if (i->state == INSTANCE_STATE_STOPPED) /* nobody misses what is not to run */
+    if (i->state == INSTANCE_STATE_STOPPED) /* an intended stop is not an outage */
         uptime_deinit(&i->uptime);
     else
         uptime_note(&i->uptime, i->state == INSTANCE_STATE_RUNNING, t->now_us);

@@ -16,10 +16,10 @@
 struct local;
 struct locals;
 
-/* A told process that ignores SIGKILL is told again. */
+/* SIGKILL is repeated at this interval until the process exits. */
 #define LIFECYCLE_KILL_AGAIN (5 * KITH_SEC)
 
-/* PHASE_IDLE, all it needs is there: gives it ports and starts it. */
+/* For PHASE_IDLE, when all preconditions are met. Assigns devices and ports, and starts the instance. */
 void lifecycle_begin(struct locals *locals, struct context *c, struct turn *t, struct local *i);
 void lifecycle_claimed(struct locals *locals, struct context *c, struct turn *t, struct local *i,
                        const struct event_claimed *e);
@@ -28,27 +28,27 @@ void lifecycle_started(struct locals *locals, struct context *c, struct turn *t,
 void lifecycle_exited(struct locals *locals, struct context *c, struct turn *t, struct local *i,
                       const struct event_exited *e);
 
-/* PHASE_UP: it is to end; `again`: it is started again after that. Others are told at once not to use it. While they
- * have another one, its process hears of it later: draining.h. */
+/* For PHASE_UP. Stops the instance; with `again` it is restarted afterwards. Its row shows `stopping` immediately.
+ * The stop signal is delayed while another instance serves (draining.h). */
 void lifecycle_stop(struct context *c, struct turn *t, struct local *i, bool again,
                     const char *why);
-/* The same for one that nobody wants. */
+/* Stops an instance that is no longer wanted. lifecycle_cancel_stop() can undo this. */
 void lifecycle_leave(struct context *c, struct turn *t, struct local *i, const char *why);
-/* Without the wait for its callers, in which a restart can be cancelled. */
+/* Restarts without draining, so the restart cannot be cancelled. */
 void lifecycle_restart_now(struct context *c, struct turn *t, struct local *i, const char *why);
-/* Somebody wants it: it goes on if it leaves, and its process has not heard of it yet. */
+/* Cancels lifecycle_leave() if the stop signal has not been sent and the instance is up to date. */
 void lifecycle_keep(struct context *c, struct turn *t, struct local *i);
-/* It runs, and was told to end by a former daemon. */
+/* Waits for the exit of a process that the previous daemon signalled to stop. */
 void lifecycle_await_end(struct context *c, struct turn *t, struct local *i);
-/* PHASE_IDLE: it is not to be started; `state` is what it ends as. */
+/* Puts an instance that has no process into PHASE_IDLE with the final `state`, and releases its ports. */
 void lifecycle_rest(struct locals *locals, struct context *c, struct turn *t, struct local *i,
                     enum instance_state state);
-/* Does what is due: a check (checking.h), a kill. */
+/* Runs the checks (checking.h) and sends the signals that are due. */
 void lifecycle_time(struct context *c, struct turn *t, struct local *i);
 kith_time lifecycle_deadline(const struct local *i);
 void lifecycle_signal(struct turn *t, const struct ulid *id, int signal);
-void lifecycle_clean(struct turn *t,
-                     const struct ulid *id); /* after what is written in this step is stored */
+/* Runs after this turn's writes are stored. */
+void lifecycle_clean(struct turn *t, const struct ulid *id);
 
 /* ---- waiting for an image ---- */
 
@@ -59,9 +59,9 @@ void lifecycle_clean(struct turn *t,
 
 struct local;
 
-/* It is not to start any more. The answer comes as for any start that fails. */
+/* Cancels the fetch. The start is then reported as failed in the usual way. */
 void fetching_end(struct turn *t, struct local *i);
-/* The same when its service is to run another one by now. */
+/* Cancels the fetch if the service now specifies another image or artifact. */
 void fetching_review(struct context *c, struct turn *t, struct local *i);
 
 #endif

@@ -5,13 +5,13 @@
 #include "core/control/host/local.h"
 #include "core/control/host/rebind.h"
 
-/* The numbers of its checks. checking.c and draining.c use lower ones. */
+/* This module's check numbers. checking.c and draining.c use lower ones. */
 #define OWN_SOCKETS         (UINT64_C(2) << 56)
 #define PREDECESSOR_SOCKETS (UINT64_C(3) << 56)
 
 #define TIMEOUT_MS 1000
 
-/* On the host's network, only its ports tell its sockets from those of other processes. */
+/* On the host's network, an instance's sockets can be identified only by its ports. */
 static bool has_known_sockets(const struct local *i)
 {
     return i->ports_n || attaching_has_namespace(i->spec);

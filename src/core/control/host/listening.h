@@ -15,9 +15,9 @@ struct turn;
 
 #define LISTENING_POLL (100 * KITH_MS)
 
-struct listening {     /* zeroed: it is not waited for */
-    kith_time next_us; /* of the next look at the sockets */
-    bool reported;     /* its row says that it does not listen */
+struct listening {     /* zeroed: not waiting */
+    kith_time next_us; /* the next poll of the sockets */
+    bool reported;     /* the instance's row shows that it does not listen yet */
 };
 
 static inline bool listening_is_awaited(const struct listening *l)
@@ -25,10 +25,10 @@ static inline bool listening_is_awaited(const struct listening *l)
     return l->next_us != 0;
 }
 
-/* Its process has started, and i->lasts_us is set. */
+/* Call after the process has started and i->min_up_at_us is set. */
 void listening_begin(const struct locals *locals, struct local *i);
 
-/* PHASE_UP: looks at its sockets when that is due. */
+/* For PHASE_UP. Polls the instance's sockets when due. */
 void listening_time(const struct context *c, struct turn *t, struct local *i);
 
 /* Ignores the results of other checks. */

@@ -151,7 +151,7 @@ bool local_take_spec(struct context *c, struct turn *t, struct local *i)
 void local_take_version(struct turn *t, struct local *i, const struct ulid *spec)
 {
     arena_reset(&i->spec_mem);
-    i->impossible = false; /* that was another version */
+    i->impossible = false; /* that applied to the previous version */
     i->spec_id = *spec;
     i->spec = version_spec(t->state, &i->service, spec, &i->spec_mem);
 }

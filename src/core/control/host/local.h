@@ -1,7 +1,8 @@
 #ifndef KITH_CONTROL_LOCAL_H
 #define KITH_CONTROL_LOCAL_H
 /*
- * The host's own record of a local instance. It has more than the instance's row, which is derived from it.
+ * The host's own record of a local instance. The instance's replicated row is derived from it, so call local_write()
+ * after a change. `struct locals` owns the records, and each record owns its arenas.
  */
 #include "core/control/host/backoff.h"
 #include "core/control/host/check_log.h"
@@ -15,96 +16,96 @@
 
 struct context;
 
-/* What the host is doing about its process. */
+/* The state of the instance's process. */
 enum phase {
-    PHASE_IDLE,     /* there is none */
-    PHASE_CLAIMING, /* its ports are being tried */
-    PHASE_STARTING, /* the start is given, EVENT_STARTED not yet come */
+    PHASE_IDLE,     /* no process */
+    PHASE_CLAIMING, /* the daemon checks that the ports can be bound */
+    PHASE_STARTING, /* EFFECT_START is emitted, and EVENT_STARTED is pending */
     PHASE_UP,
-    PHASE_ENDING, /* told to end */
+    PHASE_ENDING, /* draining, or signalled to stop */
 };
 
-/* The image of its container, see lifecycle.h. */
+/* Whether the image or artifact is being fetched (lifecycle.h). */
 enum fetching { FETCHING_NOT, FETCHING, FETCHING_ENDS };
 
-/* Its process was given another address than its host has now, see rebind.h. */
+/* For a process that was started with a previous address of its host (rebind.h). */
 enum rebind {
     REBIND_NONE,
-    REBIND_ASKS,   /* whether it answers at the present one all the same */
-    REBIND_BEHIND, /* it does not, or cannot be asked */
-    REBIND_LOST,   /* and its address is gone */
+    REBIND_ASKS,   /* testing whether it also listens on the current address */
+    REBIND_BEHIND, /* it does not, or has no port to test */
+    REBIND_LOST,   /* stale, and the host no longer has the previous address */
 };
 
-/* Of one that its slot's placement does not name, see yield.h. */
+/* For an instance that its slot's placement does not name (yield.h). */
 enum yield_step {
-    YIELD_ASKS,       /* the other one's host */
-    YIELD_LEAVES,     /* it said yes: others are told not to use this one */
-    YIELD_ASKS_AGAIN, /* for the last time */
+    YIELD_ASKS,       /* waiting for the named instance's host to confirm */
+    YIELD_LEAVES,     /* confirmed: this instance is removed from lookups */
+    YIELD_ASKS_AGAIN, /* waiting for the second confirmation */
 };
 enum yield_answer { YIELD_NOTHING, YIELD_YES, YIELD_NO };
 
-struct yield {          /* zeroed: it stays */
-    uint64_t placement; /* hash of the one that it is about */
+struct yield {          /* zeroed: not yielding */
+    uint64_t placement; /* hash of the placement that caused the yield */
     enum yield_step step;
     enum yield_answer answer;
-    bool shown;        /* its row says that it yields */
+    bool shown;        /* the instance's row has `yields` set */
     unsigned timeouts; /* of the second confirmation */
     kith_time next_us;
 };
 
-/* What one has seen while it waits for its turn to restart, see rolling.h. */
-struct behind {        /* zeroed: it is not behind */
-    uint32_t most;     /* slots that were well at once */
+/* Observations of an outdated instance while it waits for its turn to restart (rolling.h). */
+struct behind {        /* zeroed: not outdated */
+    uint32_t most;     /* the most slots that were healthy at the same time */
     kith_time lost_us; /* since when slots have no host; 0: all have one */
-    kith_time sick_us; /* since when others are not well; 0: they are */
+    kith_time sick_us; /* since when other instances are unhealthy; 0: none is */
 };
 
-/* Of an instance here, since the history was told last. */
+/* An instance's counters since the last sample for the metrics history. */
 struct control_metrics_since {
     uint32_t restarts, checks, passed;
-    uint64_t took_us;   /* by these checks together */
-    uint32_t ready_pid; /* its process, if that had come up well by then; else 0 */
+    uint64_t took_us;   /* total duration of these checks */
+    uint32_t ready_pid; /* the pid at the last sample if its start had succeeded; else 0 */
 };
 
-/* Of an instance here, since this daemon started. */
+/* An instance's resource usage since this daemon started. */
 struct local_usage {
     bool measured;
     uint64_t cpu_us, memory_bytes;
 };
 
-/* Of one whose folder has a limit, see disk_limit.h. */
-struct disk_watch {     /* zeroed: it was not looked at */
-    kith_time next_us;  /* when it is to be measured */
-    kith_time asked_us; /* 0: it is not being measured */
+/* For an instance with a disk limit (disk_limit.h). */
+struct disk_watch {     /* zeroed: not measured yet */
+    kith_time next_us;  /* the next measurement */
+    kith_time asked_us; /* start of the pending measurement; 0: none */
     bool warned;
 };
 
-/* What was last asked for, see lease.h. */
+/* The kind of the last lease request (lease.h). */
 enum lease_step { LEASE_RESTS, LEASE_STARTS, LEASE_KEEPS, LEASE_ENDS };
 
-struct lease {         /* zeroed: it has none */
-    kith_time told_us; /* the end that kith-run was last told of, by fencing.h */
-    bool told_running; /* it had started by then, so it has surely heard */
+struct lease {         /* zeroed: no lease */
+    kith_time told_us; /* the expiry that fencing.h last sent to kith-run */
+    bool told_running; /* kith-run was running then, so it has certainly received it */
     enum lease_step step;
-    struct lease_row ask; /* its row is to be so; number 0: not asked for */
-    struct ulid name;     /* leases_name_id() of its service's name, */
-    uint64_t name_number; /* and the number that this second row is to have; 0: not asked for */
-    kith_time since_us;   /* `step` is what it is */
-    kith_time again_us;   /* it is asked for again */
-    bool sends;           /* now */
-    bool ends;            /* others are to hear that it has ended before this daemon does */
-    bool lapsed;          /* its instance ends since it was not renewed */
-    bool awaits;          /* what had the slot before has not ended yet */
+    struct lease_row ask; /* the requested row; number 0: not requested */
+    struct ulid name;     /* leases_name_id() of the service's name */
+    uint64_t name_number; /* requested number of the name's row; 0: not requested */
+    kith_time since_us;   /* when `step` last changed */
+    kith_time again_us;   /* when the request is repeated */
+    bool sends;           /* the request must be sent now */
+    bool ends;            /* the daemon must not exit before the release is decided */
+    bool lapsed;          /* the instance is stopping because the lease was not renewed */
+    bool awaits;          /* the slot's previous instance may still run */
     uint64_t fence;
-    kith_time until_us; /* it may run; by turn.boot_us. 0: not known */
+    kith_time until_us; /* the expiry, on the clock of turn.boot_us; 0: not known */
 };
 
-/* Of the version that is to replace a running instance, see preflight.h. */
+/* The preflight check of the version that will replace a running instance (preflight.h). */
 struct probed { /* zeroed: none was probed */
     struct ulid version;
     uint64_t number; /* of the probe under way; 0: none */
     bool passed;
-    bool strict; /* any failure counts, and not only one that is this host's own */
+    bool strict; /* any failure blocks the update, not only one caused by this host */
     kith_time retry_us;
 };
 
@@ -113,38 +114,39 @@ struct local {
     TREE_ENTRY(local) by_id;
     struct ulid service;
     struct slot slot;
-    int64_t run_ms;         /* a job: the time that this run is for; 0: it is none */
-    struct ulid run_former; /* who was granted it, and did not start it */
+    int64_t run_ms;         /* the scheduled time of a job's run; 0: not a job */
+    struct ulid run_former; /* the host that was granted the run before, and did not start it */
     uint64_t run_former_attempt;
-    uint64_t run_attempt; /* catalog/claims.h; 0: it was taken up by an older version */
-    bool run_looked;      /* who was granted it has been looked at, */
-    bool run_retried;     /* and a host had failed to start it before */
-    bool run_superseded;  /* it was granted and will not start, which has been reported */
-    kith_time claim_us;   /* when it is asked for again */
-    int64_t ended_ms;     /* done: since then */
+    uint64_t run_attempt; /* see catalog/claims.h; 0: admitted by an older version */
+    bool run_looked;      /* the run's grant has been read once */
+    bool run_retried;     /* a host has failed to start it before */
+    bool run_superseded;  /* the run was granted and will not start, which has been reported */
+    kith_time claim_us;   /* when the claim for the run is repeated */
+    int64_t ended_ms;     /* when `done` was set */
     uint64_t epoch;
     enum instance_state state;
     enum phase phase;
-    bool known_at_start;         /* was here before this daemon started */
-    bool again;                  /* PHASE_ENDING: to be started again */
-    bool leaves;                 /* PHASE_ENDING: since nobody wants it, which may change */
-    bool killed;                 /* PHASE_ENDING: its grace was over */
-    enum fetching fetching;      /* PHASE_STARTING */
-    bool given_up;               /* this host leaves */
-    bool done;                   /* PHASE_IDLE: it ended by itself, for good (exits.h) */
-    bool claims;                 /* a job: it waits to be granted this run (run_here.h) */
-    enum instance_state ends_as; /* PHASE_ENDING, not to be started again; 0: stopped */
-    bool displaces;      /* PHASE_IDLE: others are ending to make room for it (preempting.h) */
-    const char *ill;     /* PHASE_ENDING: static text, when it is cut short (exits.h); else NULL */
-    struct ulid spec_id; /* of `spec` */
-    const struct service_spec
-        *spec; /* what its process was, or is to be, started from; in spec_mem */
+    bool known_at_start;    /* was here before this daemon started */
+    bool again;             /* PHASE_ENDING: restart after the exit */
+    bool leaves;            /* PHASE_ENDING: no longer wanted, so the stop may be cancelled */
+    bool killed;            /* PHASE_ENDING: SIGKILL was sent after the grace period */
+    enum fetching fetching; /* PHASE_STARTING */
+    bool given_up;          /* it must leave this host, and needs a replacement */
+    bool done;              /* PHASE_IDLE: it exited, and is not restarted (exits.h) */
+    bool claims;            /* a job: it waits to be granted this run (run_here.h) */
+    /* PHASE_ENDING: the state after the exit, unless restarted; 0: stopped. */
+    enum instance_state ends_as;
+    bool displaces; /* PHASE_IDLE: preempted instances are still stopping (preempting.h) */
+    /* PHASE_ENDING: static text if the stop counts as a failure (exits.h); else NULL. */
+    const char *ill;
+    struct ulid spec_id;             /* of `spec` */
+    const struct service_spec *spec; /* of the current or next process; in spec_mem */
     struct arena spec_mem;
     uint64_t values_hash;
-    uint64_t files_hash;  /* of what its files name, as its host's shell was told; */
-    bool files_told;      /* false: not by this daemon */
-    uint64_t names_hash;  /* likewise, of the private names in its /etc/hosts */
-    uint64_t source_hash; /* likewise, of the label of its output (log_source.h) */
+    uint64_t files_hash;  /* of the values in its files when they were last rendered */
+    bool files_told;      /* this daemon has rendered the files */
+    uint64_t names_hash;  /* of the private names last written to its /etc/hosts */
+    uint64_t source_hash; /* of the last label of its output (log_source.h) */
     uint64_t restart_stamp;
     struct ulid
         found_spec; /* the version that it had started with before this daemon; zero: none */
@@ -153,10 +155,10 @@ struct local {
     uint64_t ordered_stamp;
     const struct bound_port *ports; /* in ports_mem */
     uint32_t ports_n;
-    char *former; /* the address that its process was given; NULL: the host's present one */
+    char *former; /* owned: the address given to its process; NULL: the host's current one */
     struct network_attachment network; /* in network_mem; see attaching.h */
     struct arena network_mem;
-    struct ipv4_text address; /* of that; empty: it has the host's */
+    struct ipv4_text address; /* network.address as text; empty: it uses the host's */
     uint64_t network_plan;    /* the first plan that contains it; 0: none yet */
     enum rebind rebind;
     struct arena ports_mem;
@@ -165,56 +167,55 @@ struct local {
     const struct bytes *waits; /* in waits_mem */
     uint32_t waits_n;
     struct arena waits_mem;
-    kith_time mesh_us; /* it waits for this host's mesh until then; 0: it never did */
+    kith_time mesh_us; /* deadline of the wait for this host's mesh; 0: it never waited */
     uint32_t pid;
     int64_t started_ms;
     int64_t token_ms; /* when the token of its last process was made, see app_token.h */
     int64_t exit_status;
-    bool impossible;         /* to start, for a reason of its own */
-    uint32_t devices;        /* a bit for each of this host's that it was given */
-    bool ran_out;            /* of memory: it ended for that, as exit_status says */
-    uint32_t restarts, ends; /* ends: those of them that nobody asked for, and the last one */
+    bool impossible;         /* the start failed for a reason that is not specific to this host */
+    uint32_t devices;        /* bitmask of the host's devices assigned to it */
+    bool ran_out;            /* the last exit was an OOM kill */
+    uint32_t restarts, ends; /* `exits` counts only unexpected exits */
     struct buf reason;
-    struct health health; /* by its readiness check, see checking.h */
-    struct health vital;  /* by its startup check, and then by its liveness check */
+    struct health health; /* state of the readiness check (checking.h) */
+    struct health vital;  /* state of the startup check, then of the liveness check */
     bool paused;          /* for a backup, so it is not checked */
     bool starts_up;       /* its startup check has not passed yet */
-    bool lived;           /* its liveness check has passed */
+    bool lived;
     struct flap flap;
     struct check_log results;
     struct uptime uptime;
     struct control_metrics_since figures;
     struct local_usage usage;
     struct restarts history;
-    kith_time at_us;    /* when host_settle() looks at it though nothing has changed, */
-    bool rests;         /* and whether local_rests(), when it last did */
-    kith_time retry_us; /* PHASE_IDLE: no start before */
-    kith_time tell_us;  /* PHASE_ENDING: it is told to end then; 0: it was */
-    kith_time drain_us; /* PHASE_ENDING: its requests are waited for until then, see draining.h */
-    kith_time kill_us;  /* PHASE_ENDING: SIGKILL then */
-    kith_time ended_us; /* PHASE_IDLE: since then */
-    kith_time run_until_us; /* PHASE_UP, a job with a timeout: it is ended then; 0: not known yet */
-    kith_time ill_us; /* PHASE_UP, with a check: not healthy since then; 0: it is, or nobody asks */
-    bool lasted;      /* its process came up well: it was healthy, or up for min_up */
-    kith_time lasts_us; /* without a check: when it will have */
-    kith_time said_us;  /* when others were last told why it is not healthy yet, */
-    uint64_t said;      /* the hash of that, */
-    uint32_t fails;     /* and how many checks had failed */
+    kith_time at_us;        /* when host_settle() must visit it even without a change */
+    bool rests;             /* local_is_stable() at the last visit */
+    kith_time retry_us;     /* PHASE_IDLE: the earliest time for a start */
+    kith_time tell_us;      /* PHASE_ENDING: when to send the stop signal; 0: already sent */
+    kith_time drain_us;     /* PHASE_ENDING: deadline for in-flight requests (draining.h) */
+    kith_time kill_us;      /* PHASE_ENDING: when to send SIGKILL */
+    kith_time ended_us;     /* PHASE_IDLE: when it became idle */
+    kith_time run_until_us; /* PHASE_UP: when a job's run times out; 0: not computed yet */
+    kith_time ill_us;   /* PHASE_UP: unhealthy since then; 0: healthy, or no restart.unhealthy */
+    bool lasted;        /* the process became healthy, or was up for min_up */
+    kith_time lasts_us; /* when the process will have been up for min_up */
+    kith_time said_us;  /* when the row last got a reason for not being healthy yet */
+    uint64_t said;      /* hash of that reason */
+    uint32_t fails;     /* failed checks at that time */
     struct disk_watch disk;
     struct yield yield;
     struct listening listening;
     struct probed probed;
     struct lease lease;
-    struct ulid unreached; /* a service that it uses, see healing/reaching.h; zero: none */
+    struct ulid unreached; /* an unreachable dependency (healing/reaching.h); zero: none */
     struct behind behind;
-    kith_time
-        handed_until_us;  /* until then another host brings its data there, and it stays ended */
-    kith_time offered_us; /* when it was last looked for another host */
-    struct ulid data;     /* lineage of what its process has; zero: not told */
-    kith_time data_us;    /* others are to be notified of that then; KITH_NEVER: they were */
-    bool proven;          /* it has the version before the present one, see rolling_proven() */
-    bool renews;          /* another one of its slot takes over with what is new, see rolling.h */
-    kith_time renews_us;  /* since then */
+    kith_time handed_until_us; /* it stays stopped until then, while another host copies its data */
+    kith_time offered_us;      /* the last search for a host to move to */
+    struct ulid data;          /* lineage of its data; zero: not known */
+    kith_time data_us;         /* when to publish the data's row; KITH_NEVER: done */
+    bool proven;               /* it uses the previous version; see rolling_fallback_version() */
+    bool renews;         /* it runs until its replacement in the same slot is healthy (rolling.h) */
+    kith_time renews_us; /* when `being_replaced` last changed */
 };
 
 static inline int local_compare(const struct local *a, const struct local *b)
@@ -227,41 +228,41 @@ TREE_FUNCTIONS(local_tree, local, by_id, local_compare)
 
 struct locals {
     struct local_tree tree;
-    bool claims;     /* some instance waits to be granted its run, or asks for its lease */
-    kith_time at_us; /* when host_settle() has something to do though nothing changes */
+    bool claims;     /* some instance has a run claim or a lease request to send */
+    kith_time at_us; /* when host_settle() is due even without a change */
     struct ports ports;
 };
 
 struct local *local_find(const struct locals *l, const struct ulid *id);
 struct local *local_new(struct locals *l, const struct ulid *id);
-void local_free(struct locals *l, struct local *i); /* also its ports are free again */
+void local_free(struct locals *l, struct local *i); /* also releases its ports */
 void locals_deinit(struct locals *l);
 struct local *locals_first(const struct locals *l);
 
-/* Rows of other slots change nothing for it, as long as its service stays as it is. `runs`: it is to go on. One that is
- * not here by its placement has nothing to wait for but that, and time. */
+/* Whether rows of other slots cannot affect the instance while its service is unchanged. `runs`: it is meant to keep
+ * running. An idle instance that is not pending depends only on its own placement and on time. */
 bool local_rests(const struct context *c, const struct local *i, bool runs);
-/* The placement of its slot; NULL: none. And only if that names it. */
+/* Both return the placement of the instance's slot, or NULL. The second returns it only if it names this instance. */
 const struct placement *local_placement(const struct context *c, const struct local *i);
 const struct placement *local_named(const struct context *c, const struct local *i);
 
-/* Takes over what a row of this host said before the daemon started. */
+/* Restores the record from the row that the previous daemon wrote. */
 void local_load(struct local *i, const struct instance *row, const struct state *state);
 void local_set_ports(struct local *i, const struct bound_port *ports, uint32_t ports_n);
 void local_set_waits(struct local *i, const struct bytes *names, uint32_t names_n);
-/* The service's current specification, for the next start. False: it is not here yet. */
+/* Loads the service's current specification for the next start. Returns false if this host has not received it yet. */
 bool local_take_spec(struct context *c, struct turn *t, struct local *i);
-/* Another version of it. */
+/* Loads a specific version of the specification. */
 void local_take_version(struct turn *t, struct local *i, const struct ulid *spec);
 void local_say(struct local *i, const char *format, ...) __attribute__((format(printf, 2, 3)));
-/* Writes its row, if that differs from what is held. */
+/* Writes the instance's row if it has changed. */
 void local_write(struct context *c, struct turn *t, const struct local *i);
 void local_delete_row(struct context *c, struct turn *t, const struct local *i);
 
-/* The local row host/INSTANCE: it exists as long as there may be a process. */
+/* Write and delete the start intent: the local row host/INSTANCE, which exists as long as there may be a process. */
 void local_intend(struct turn *t, const struct local *i);
 void local_intend_no_more(struct turn *t, const struct local *i);
-/* Whether a name is such a row's. */
+/* Parses the name of an intent row. Returns false for other names. */
 bool local_intent(struct bytes name, struct ulid *ret_instance);
 
 #endif

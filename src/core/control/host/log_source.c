@@ -11,7 +11,7 @@ static const struct service *known_service(const struct context *c, const struct
     return s && s->known ? s : NULL;
 }
 
-/* Without its slot, and borrowed from the catalog. */
+/* The result has no slot yet, and borrows its strings. */
 static struct run_source source_of(const struct context *c, const struct local *i)
 {
     const struct service *s = known_service(c, i);

@@ -10,7 +10,7 @@ struct local;
 
 /* Fills in i->run.source for a start, after launch_resolve(). */
 void log_source_begin(const struct context *c, struct local *i);
-/* For an instance that runs. */
+/* Updates the label of a running instance if it has changed. */
 void log_source_settle(const struct context *c, struct turn *t, struct local *i);
 
 #endif

@@ -25,13 +25,14 @@ bool mesh_trust_row(struct mesh_trust *m, const struct row *row)
     return m->told && row->table == TABLE_ID_MESH_AUTHORITY;
 }
 
-/* ---- its own ---- */
+/* ---- this host's CA ---- */
 
 static void derive(struct mesh_trust *m, const struct context *c, const struct turn *t)
 {
     struct key32 seed;
 
-    memcpy(seed.b, m->identity.secret, sizeof(seed.b)); /* keys.h: what the secret begins with */
+    /* The secret key begins with its seed (keys.h). */
+    memcpy(seed.b, m->identity.secret, sizeof(seed.b));
     mesh_authority_derive(&m->authority, &c->self, &seed);
     mesh_authority_tell(&m->own, &m->authority, &t->post->cluster, &m->identity, &m->mem);
     keys_wipe(&seed, sizeof(seed));
@@ -49,7 +50,7 @@ static void say(struct mesh_trust *m, struct context *c, struct turn *t, bool sh
     buf_deinit(&value);
 }
 
-/* ---- others' ---- */
+/* ---- the CAs of other hosts ---- */
 
 static bool is_member(const struct context *c, const struct ulid *node)
 {
@@ -66,7 +67,7 @@ static int by_node(const void *a, const void *b)
     return r ? r : key32_compare(&x->identity, &y->identity);
 }
 
-/* The members and the keys that they were admitted with, in order. */
+/* Returns the members with the keys that they were admitted with, sorted by node. */
 static struct mesh_peer *admitted(const struct context *c, const struct turn *t, uint32_t *ret_n,
                                   struct arena *mem)
 {
@@ -91,7 +92,7 @@ static struct mesh_peer *admitted(const struct context *c, const struct turn *t,
     return all;
 }
 
-/* With two keys for one node nobody can tell which is its: then none counts. */
+/* If a node has two keys, the genuine one is unknown, so neither is trusted. */
 static bool is_alone(const struct mesh_peer *all, uint32_t n, uint32_t k)
 {
     return (k == 0 || !ulid_equal(&all[k - 1].node, &all[k].node)) &&

@@ -17,37 +17,37 @@
 #define MESH_TRUST_TIMEOUT   5
 #define MESH_TRUST_NOTICE_MS 1000
 
-struct mesh_trust { /* a zeroed one is valid: without keys */
+struct mesh_trust { /* valid when zeroed, with no keys */
     struct sign_pair identity;
     bool keys;
-    bool known;      /* `authority` and `own` are made */
-    bool told;       /* the shell knows it as it was before `changed` */
-    bool changed;    /* a row, a member or a key */
-    unsigned failed; /* in a row */
+    bool known;      /* `authority` and `own` are set */
+    bool told;       /* the daemon has received the list of CAs */
+    bool changed;    /* a CA, member or key has changed since then */
+    unsigned failed; /* consecutive MESH_TRUST_FAILS */
     struct mesh_authority authority;
     struct mesh_authority_row own;
-    struct arena mem; /* of `own` */
+    struct arena mem; /* backs `own` */
 };
 
 void mesh_trust_deinit(struct mesh_trust *m);
 void mesh_trust_start(struct mesh_trust *m, const struct event_start *start);
 
-/* A row changed; of others than these tables nothing is taken. True: mesh_trust_follow() is due at once. */
+/* Call for any changed row; irrelevant tables are ignored. Returns true if mesh_trust_sync() is due immediately. */
 bool mesh_trust_row(struct mesh_trust *m, const struct row *row);
 
 enum mesh_trust_works {
     MESH_TRUST_UNKNOWN, /* also while HAProxy starts */
     MESH_TRUST_WORKS,
-    MESH_TRUST_SHUT, /* it does, but for others that would come in */
+    MESH_TRUST_SHUT, /* HAProxy works, but accepts no connections from other hosts */
     MESH_TRUST_FAILS
 };
 
-/* Updates this host's row, and tells the shell of changes. `used`: services are reached through the mesh from here, or
- * are here. `works`: whether others reach them. */
+/* Updates this host's row, and sends changes to the daemon. `used`: this host calls or runs services in the mesh.
+ * `status`: whether other hosts can reach them. */
 void mesh_trust_follow(struct mesh_trust *m, struct context *c, struct turn *t, bool used,
                        enum mesh_trust_works works);
-/* The same, once a second. After MESH_TRUST_TIMEOUT failures in a row this host's row says `shut`, and other hosts
- * connect to its instances without TLS. */
+/* Like mesh_trust_sync(), for the call once a second. After MESH_TRUST_FAILURES_MAX consecutive failures this host's
+ * row has `shut` set, and other hosts connect to its instances without TLS. */
 void mesh_trust_look(struct mesh_trust *m, struct context *c, struct turn *t, bool used,
                      enum mesh_trust_works works);
 

@@ -59,7 +59,8 @@ void mesh_use_look(struct endpoint_set *ep, const struct context *c, const struc
     relayed_touch(ep, c);
 }
 
-/* The first of these that is in the mesh, and is not reached yet at the address that this one is given. */
+/* Returns the first of `names` that is in the mesh but not yet reachable at its mesh address; empty if there is
+ * none. */
 static struct bytes silent(const struct context *c, struct bytes caller, const struct bytes *names,
                            uint32_t n)
 {

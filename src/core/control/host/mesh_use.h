@@ -9,16 +9,17 @@
 
 #define MESH_UNUSED (60 * KITH_SEC)
 
-/* What starts waits so long at most for the addresses that it is given. */
+/* A starting instance waits at most this long for its mesh addresses to accept connections. */
 #define MESH_TIMEOUT (5 * KITH_SEC)
 
 struct endpoint_set;
 
-/* Once a second, and when something is about to start. */
+/* Call once a second, and when an instance is about to start. */
 void mesh_use_look(struct endpoint_set *ep, const struct context *c, const struct locals *locals,
                    kith_time now_us);
 
-/* It would be refused connections: nobody listens yet at the address of a service that it needs or wants. */
+/* Whether the start must wait, because nothing listens yet at the mesh address of a service that the instance needs
+ * or wants. */
 bool mesh_use_awaits(struct context *c, struct turn *t, struct local *i, kith_time *at_us);
 
 #endif

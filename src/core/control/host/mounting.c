@@ -98,7 +98,7 @@ bool mounting_is_locked(const struct context *c, const struct data_lock *lock,
     return false;
 }
 
-/* A volume that has been removed, and is still to be deleted here, may be in the place of its data directory. */
+/* Whether the service's data directory is a removed volume that this host has yet to delete. */
 static bool loses_directory(const struct context *c, const struct service_spec *spec)
 {
     const struct volumes *all = &c->catalog.volumes;
@@ -137,7 +137,7 @@ const char *mounting_forbids(const struct locals *locals, const struct context *
     return NULL;
 }
 
-/* The deletion waits until nothing uses a volume of its name. */
+/* Whether a removed volume of this name is still here. Its deletion waits until no instance uses the name. */
 static bool has_predecessor(const struct context *c, struct bytes name)
 {
     const struct volumes *all = &c->catalog.volumes;
@@ -195,7 +195,7 @@ bool mounting_is_ready(const struct context *c, const struct turn *t,
     return !missing_content(c, t, spec);
 }
 
-/* Its slot's own data are here, and have to follow its volumes first (handing.h). */
+/* Whether the slot's own data is here. That data must first follow the volumes (handing.h). */
 static bool has_slot_data(const struct context *c, const struct local *i)
 {
     const struct placement *p = local_named(c, i);
@@ -237,7 +237,8 @@ static bool awaits_snapshot(struct context *c, struct turn *t, struct local *i)
     return why != NULL;
 }
 
-/* New data begin in the pool, for the reason that pool_awaits() has. Existing ones are converted while it runs. */
+/* New data is created in the pool, for the reason given at pool_awaits(). Existing data is converted while the
+ * instance runs. */
 static bool awaits_directory(struct context *c, struct turn *t, struct local *i)
 {
     bool unlisted = spec_pools_directory(i->spec) && slot_number(&i->slot) == 0 &&

@@ -12,21 +12,23 @@ struct data_lock;
 /* The key of this host's row in table stored, for a blob's digest or a volume's id. In mem. */
 struct bytes mounting_stored_key(const struct ulid *node, struct bytes what, struct arena *mem);
 
-/* PHASE_IDLE. True: it does not start now, and its row says why. It is refused if its volumes are on another host. */
+/* For PHASE_IDLE. Returns true if the instance cannot start now, with the reason in its row. It is refused if its
+ * volumes are on another host. */
 bool mounting_awaits(struct locals *locals, struct context *c, struct turn *t, struct local *i);
 
 /* Whether everything that this version mounts is here, so that it could start at once. */
 bool mounting_is_ready(const struct context *c, const struct turn *t,
                        const struct service_spec *spec);
 
-/* Why it must not have a process now; NULL: it may. A move waits for a run of a job, and stops nothing until then. */
+/* Returns why the instance must not have a process now, or NULL. A volume move stops nothing until the job runs that
+ * use the volume have finished. */
 const char *mounting_forbids(const struct locals *locals, const struct context *c,
                              const struct turn *t, const struct local *i);
 
 /* Whether a process on this host has, or is about to have, a volume of this name. */
 bool mounting_is_used(const struct locals *locals, struct bytes name);
 
-/* Whether the lock applies to it, with or without a process. */
+/* Whether the lock applies to the instance, with or without a process. */
 bool mounting_is_locked(const struct context *c, const struct data_lock *lock,
                         const struct local *i);
 

@@ -12,11 +12,11 @@
 
 struct port_use {
     uint16_t port;
-    struct ulid instance; /* zero: avoided until then */
+    struct ulid instance; /* zero: the port is avoided until until_us */
     kith_time until_us;
 };
 
-struct ports { /* zeroed but for the range: empty */
+struct ports {
     uint16_t low, high, next;
     struct port_use *uses;
     size_t count;
@@ -25,12 +25,12 @@ struct ports { /* zeroed but for the range: empty */
 void ports_init(struct ports *p, uint16_t low, uint16_t high);
 void ports_deinit(struct ports *p);
 
-/* The next free one of the range; 0: there is none. */
+/* Reserves the next free port of the range. Returns 0 if there is none. */
 uint16_t ports_take(struct ports *p, const struct ulid *instance, kith_time now_us);
-/* This very one: fixed by a specification, or had before. False: another instance has it, or it
- * is avoided. */
+/* Reserves a specific port: a fixed one, or the instance's previous one. Returns false if another instance has it,
+ * or it is avoided. */
 bool ports_hold(struct ports *p, uint16_t port, const struct ulid *instance, kith_time now_us);
-/* Somebody outside has it: it is the instance's no longer. */
+/* Another program uses this reserved port: takes it from its instance, and skips it for PORT_AVOID. */
 void ports_avoid(struct ports *p, uint16_t port, kith_time now_us);
 void ports_release(struct ports *p, const struct ulid *instance);
 

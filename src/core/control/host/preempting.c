@@ -9,7 +9,7 @@
 #include "core/control/services/affinity.h"
 #include "core/state/journal.h"
 
-/* Those that could go for it. */
+/* Lists the instances that `i` may preempt. */
 static struct displaceable *list_lower(const struct locals *locals, const struct catalog *c,
                                        const struct local *i, uint32_t *ret_n, struct arena *mem)
 {

@@ -6,8 +6,8 @@
 struct local;
 struct locals;
 
-/* `i` was not admitted for want of room, and was placed here so that others make some. True: they are ending, and it is
- * to start when they have; what it waits for is preempting_awaits(). */
+/* Call when `i` does not fit. If its placement allows preemption, stops enough lower-priority instances and returns
+ * true. preempting_awaits() then delays the start until `i` fits. */
 bool preempting_begin(struct locals *locals, struct context *c, struct turn *t, struct local *i);
 bool preempting_awaits(const struct locals *locals, struct context *c, struct turn *t,
                        struct local *i);

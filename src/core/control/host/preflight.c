@@ -6,7 +6,7 @@
 #include "core/control/services/own_users.h"
 #include "core/network/ruleset.h"
 
-/* A host without cgroup2 or BPF refuses it. */
+/* A host without cgroup2 or BPF refuses a service that needs a socket mark. */
 static bool needs_mark(const struct context *c, const struct service_spec *spec)
 {
     return spec->network.confined && c->network->active;
@@ -83,7 +83,8 @@ void preflight_answered(struct locals *locals, struct context *c, struct turn *t
         if (i->probed.number != e->number)
             continue;
         i->probed.number = 0;
-        /* Other services count on a version that can start nowhere to fail, and be rolled back. */
+        /* Unless the check is strict, a version that can start nowhere passes, so that its start fails and it is
+         * rolled back. */
         i->probed.passed = !e->why.len || (!i->probed.strict && !e->by_host);
         i->probed.retry_us = t->now_us + PREFLIGHT_RETRY;
         if (!i->probed.passed) {

@@ -43,7 +43,7 @@ bool rebind_claimed(struct context *c, struct turn *t, struct local *i,
     if (i->rebind != REBIND_ASKS)
         return false;
     i->rebind = i->former ? REBIND_BEHIND : REBIND_NONE;
-    if (!i->former || i->phase != PHASE_UP) /* it has ended meanwhile */
+    if (!i->former || i->phase != PHASE_UP) /* the process has stopped meanwhile */
         return true;
     if (e->ports_n == i->ports_n) {
         rebind_begin(i);
@@ -64,7 +64,7 @@ void rebind_begin(struct local *i)
 {
     mem_free(i->former);
     i->former = NULL;
-    if (i->rebind != REBIND_ASKS) /* the answer is still to come */
+    if (i->rebind != REBIND_ASKS) /* a pending port test must still be recognised */
         i->rebind = REBIND_NONE;
 }
 

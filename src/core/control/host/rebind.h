@@ -13,26 +13,26 @@
 
 struct local;
 
-/* Its process was found running at the start; `says`: its row. */
+/* Call for a process that was found running at daemon start. `row` is its stored row. */
 void rebind_take_up(struct context *c, struct turn *t, struct local *i,
                     const struct instance_row *says);
-/* The answer to what rebind_take_up() asked for. False: it is for another. */
+/* Handles the result of the port test that rebind_adopt() started. Returns false if no such test is pending. */
 bool rebind_claimed(struct context *c, struct turn *t, struct local *i,
                     const struct event_claimed *e);
-/* It is started again: with the present address. */
+/* Switches the instance to the host's current address, as for a new start. */
 void rebind_begin(struct local *i);
 
-/* What its process was given as ${addr}. */
+/* The address that the process was given as ${addr}. */
 struct bytes rebind_given(const struct context *c, const struct local *i);
-/* Where this host reaches it, for checks. */
+/* The address at which this host reaches the instance, for checks. */
 struct bytes rebind_here(const struct context *c, const struct local *i);
-/* Where others do. */
+/* The address at which other hosts reach the instance. */
 struct bytes rebind_told(const struct context *c, const struct local *i);
 
-/* It serves nobody any more: it is to be restarted at once. */
+/* Whether the instance is unreachable, and must be restarted immediately. */
 bool rebind_is_lost(const struct local *i);
-/* It is to be restarted in its turn. Not before the others have had HOST_HOLD to say which of them are, too; *at_us is
- * lowered to then. */
+/* Whether the instance needs a rolling restart. False until HOST_HOLD after the daemon's start, so that other hosts
+ * can report their affected instances; *at_us is lowered to that time. */
 bool rebind_is_behind(const struct context *c, const struct turn *t, const struct local *i,
                       kith_time *at_us);
 

@@ -9,7 +9,7 @@
 #define HOSTS_FILE   "/etc/hosts"
 #define HOST_GATEWAY "host-gateway" /* as with Docker: the address of the container's host */
 
-/* A container knows the names that its specification gives it by this file, unless it brings one of its own. */
+/* A container gets a generated /etc/hosts, unless its specification provides that file. */
 static bool has_hosts(const struct service_spec *spec)
 {
     bool has = spec->container.image.len > 0;
@@ -44,7 +44,7 @@ static uint64_t names_hash(const struct context *c, const struct local *i)
     return i->network.address ? c->network->names_hash : 0;
 }
 
-/* It has the names of the private networks too, because DNS does not outlive kithd. */
+/* Includes the names on the private networks, because DNS is unavailable while kithd is down. */
 static struct file_spec hosts_file(const struct context *c, const struct local *i,
                                    const struct values *v, struct arena *mem)
 {
@@ -69,7 +69,7 @@ static struct file_spec hosts_file(const struct context *c, const struct local *
     return file;
 }
 
-/* All files as they are to be now. */
+/* Returns all files with the current values of their variables. */
 static const struct file_spec *resolve(const struct context *c, const struct local *i,
                                        uint32_t *ret_n, struct arena *mem)
 {

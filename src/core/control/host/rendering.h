@@ -13,10 +13,10 @@
 
 struct local;
 
-/* Fills i->run.files, which lies in mem, for its start. */
+/* Fills in i->run.files for a start, allocated in mem. */
 void rendering_begin(const struct context *c, struct local *i, struct arena *mem);
-/* PHASE_UP. Tells its host's shell, which compares: a new daemon does not know what a former one wrote. *at_us is
- * lowered to when to come again. */
+/* For PHASE_UP. Emits the files when their values change, and once after a daemon restart, since their last content
+ * is then unknown. The daemon compares them with the files on disk. Lowers *at_us to when to call again. */
 void rendering_settle(struct context *c, struct turn *t, struct local *i, kith_time *at_us);
 
 #endif

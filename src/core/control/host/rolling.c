@@ -11,7 +11,8 @@
 #include "core/control/services/progress.h"
 #include "lib/base/plant.h"
 
-/* A new specification for the process that runs. Another check has to pass before others go by it. */
+/* Applies a new specification to the running process. A changed check must pass here before other instances adopt
+ * it. */
 static void take_spec(struct context *c, struct turn *t, struct local *i, bool other_check)
 {
     uint64_t stamp = i->restart_stamp;
@@ -22,7 +23,8 @@ static void take_spec(struct context *c, struct turn *t, struct local *i, bool o
     local_write(c, t, i);
 }
 
-/* Slots that have no host are waited for, since another one takes them in a moment, or nobody can. */
+/* Returns how many slots without a host are no longer waited for. After ROLLING_TIMEOUT it is assumed that no host
+ * can take them. */
 static uint32_t without_host(const struct turn *t, struct behind *b, const struct progress *p,
                              kith_time *at_us)
 {
@@ -38,7 +40,7 @@ static uint32_t without_host(const struct turn *t, struct behind *b, const struc
     return 0;
 }
 
-/* As many are well as were before. */
+/* Whether as many slots are healthy as before the rollout. */
 static bool all_are_back(const struct turn *t, const struct service *s, struct behind *b,
                          const struct progress *p, kith_time *at_us)
 {
@@ -52,7 +54,7 @@ static bool all_are_back(const struct turn *t, const struct service *s, struct b
     return p->well + without_host(t, b, p, at_us) >= before;
 }
 
-/* Those that are not well have had the time to get so. */
+/* Whether no instance is unhealthy, or the unhealthy ones have had ROLLING_TIMEOUT to recover. */
 static bool is_calm(const struct turn *t, struct behind *b, const struct progress *p,
                     kith_time *at_us)
 {
@@ -81,8 +83,8 @@ static bool needs_are_there(const struct context *c, const struct turn *t, const
                             start_order_has_begun(s, &s->row.spec, /* self= */ NULL));
 }
 
-/* The new version itself has added this slot, which is to have data: the one before knows nothing of it, and would
- * begin them for a group of another size. */
+/* Whether the new version added this stateful slot. The previous version would initialise its data for a group of
+ * the wrong size. */
 static bool is_added(const struct context *c, const struct turn *t, const struct service *s,
                      const struct local *i, const struct ulid *before)
 {
@@ -99,7 +101,7 @@ static bool is_added(const struct context *c, const struct turn *t, const struct
     return added;
 }
 
-/* It was placed beside an instance of the former version, which goes on serving. */
+/* Whether the instance replaces one of the previous version that still serves. */
 static bool has_predecessor(const struct catalog *c, const struct service *s, const struct local *i)
 {
     const struct instance *first = slot_first(c, s, &i->slot);
@@ -139,8 +141,7 @@ static bool is_in_batch(const struct context *c, const struct service *s, const 
            (starts_first || p->changed || rank + 1 < p->well);
 }
 
-/* It is the only one of several that is healthy, and no instance has been so with the version that it is to stop
- * for. */
+/* Whether this is the only healthy instance of several, and no instance has been healthy with the new version. */
 static bool is_last_one(const struct context *c, const struct service *s, const struct local *i)
 {
     struct progress p;
@@ -151,7 +152,8 @@ static bool is_last_one(const struct context *c, const struct service *s, const 
     return progress_hangs_on_one(&p) && ulid_equal(instance_id(p.next), &i->id);
 }
 
-/* No host has room for its successor. The others of its batch may be stopping for that reason at the same moment. */
+/* For an instance whose replacement fits on no host. The rest of its batch may be stopping for the same reason, so
+ * the last healthy instance must wait. */
 static bool ends_the_batch(const struct context *c, const struct service *s, const struct local *i)
 {
     struct progress p;
@@ -170,7 +172,8 @@ static bool its_turn(const struct context *c, const struct turn *t, const struct
     progress_look(&c->catalog, s, &p);
     if (i->state != INSTANCE_STATE_RUNNING)
         return p.changed > 0;
-    bool back = all_are_back(t, s, &i->behind, &p, at_us); /* it also remembers what it sees */
+    /* Also updates the peak of healthy slots. */
+    bool back = all_are_back(t, s, &i->behind, &p, at_us);
 
     bool next = back && p.next && ulid_equal(instance_id(p.next), &i->id) &&
                 is_calm(t, &i->behind, &p, at_us);
@@ -178,23 +181,23 @@ static bool its_turn(const struct context *c, const struct turn *t, const struct
     return (next || is_in_batch(c, s, i, &p, starts_first)) && needs_are_there(c, t, s, at_us);
 }
 
-/* What it differs in from what is wanted of it. */
+/* How an instance differs from its desired state. */
 enum difference {
     DIFFERS_NOT,
-    DIFFERS_SOON, /* that is not sure yet, and nothing to act on */
+    DIFFERS_SOON, /* a change that has not settled yet */
     DIFFERS_VALUES,
-    DIFFERS_CHECK, /* by its check alone: no reason to restart, but a wrong one would fail everywhere at once */
+    /* Only the check has changed. That needs no restart, but a wrong check would fail on all instances together. */
+    DIFFERS_CHECK,
     DIFFERS,
 };
 
-/* What is asked for but the process follows at once. */
+/* Compares the specifications, and immediately applies a change that needs no rollout. */
 static enum difference follow_spec(struct context *c, struct turn *t, struct local *i,
                                    const struct service *s)
 {
     const struct service_spec *spec;
 
-    if (ulid_equal(&i->spec_id,
-                   &s->row.spec)) /* the usual case, and reading a specification takes its time */
+    if (ulid_equal(&i->spec_id, &s->row.spec)) /* fast path: decoding a specification is slow */
         return DIFFERS_NOT;
     spec = service_spec(&c->catalog, s);
     if (!spec || !spec_same_process(i->spec, spec))
@@ -206,7 +209,7 @@ static enum difference follow_spec(struct context *c, struct turn *t, struct loc
     return DIFFERS_NOT;
 }
 
-/* Somebody wants this very process to begin again. */
+/* Whether a restart of this specific process was requested. */
 static bool is_asked(const struct context *c, const struct local *i)
 {
     const struct placement *p = local_named(c, i);
@@ -241,7 +244,7 @@ static enum difference difference(struct context *c, struct turn *t, struct loca
     return values || moved ? DIFFERS_SOON : DIFFERS_NOT;
 }
 
-/* How many are well is to be known from before the first one restarts. */
+/* The number of healthy slots must be recorded before the first instance restarts. */
 static void look_around(const struct context *c, const struct service *s, struct behind *b)
 {
     uint32_t well = progress_healthy(&c->catalog, s);
@@ -261,7 +264,8 @@ static bool takes_any_port(const struct service_spec *spec, enum update_order or
            order == UPDATE_ORDER_START_FIRST;
 }
 
-/* Others were started with its address: one that restarts keeps that, and another one would have them all restart. */
+/* Whether dependents were started with the service's endpoints. A restart in place keeps the address, while a
+ * replacement would make them all restart. */
 static bool is_known_by_address(const struct catalog *c, const struct service *s)
 {
     struct service *user;
@@ -275,8 +279,9 @@ static bool is_known_by_address(const struct catalog *c, const struct service *s
     return false;
 }
 
-/* Two database servers in separate namespaces do not see each other's lock. Replicas that share a named volume are made
- * for that; each may have a path of the host to itself. */
+/* Whether a writable mount needs a single writer: two database servers in separate namespaces do not see each
+ * other's lock. Replicas that share a named volume are designed for sharing, but each may expect exclusive use of a
+ * host path. */
 static bool writes_alone(const struct service_spec *spec, bool several)
 {
     const struct container_spec *box = &spec->container;
@@ -295,7 +300,8 @@ static bool writes_alone(const struct service_spec *spec, bool several)
     return false;
 }
 
-/* Of several replicas the others serve during a restart. One that is given its slot may take that for its identity. */
+/* With several replicas, the others serve during a restart. An instance that uses ${slot} may treat it as a unique
+ * identity. */
 static bool may_start_first(const struct context *c, const struct service *s, const struct local *i,
                             const struct service_spec *next)
 {
@@ -309,7 +315,7 @@ static bool may_start_first(const struct context *c, const struct service *s, co
     return !writes_alone(i->spec, shares) && !writes_alone(next, shares);
 }
 
-/* Two of its slot can run at once for a moment. */
+/* Whether two instances of the slot can briefly run side by side. */
 static bool may_overlap(const struct context *c, const struct service *s, const struct local *i)
 {
     const struct service_spec *next = service_spec(&c->catalog, s);
@@ -321,7 +327,7 @@ static bool may_overlap(const struct context *c, const struct service *s, const 
            next->partition == PARTITION_AVAILABLE && !is_known_by_address(&c->catalog, s);
 }
 
-/* Another one may still be placed. */
+/* Whether there is still time for a replacement to be placed. */
 static bool renews_in_time(const struct turn *t, const struct local *i, kith_time *at_us)
 {
     kith_time until_us = i->renews_us + ROLLING_ROOM;
@@ -350,7 +356,7 @@ enum rolling rolling_turn(struct context *c, struct turn *t, struct local *i, co
     }
     enum difference differs = difference(c, t, i, s, ret_why, at_us);
 
-    if (is_asked(c, i)) /* it alone, and now */
+    if (is_asked(c, i)) /* a restart of one instance does not wait for its turn */
         return ROLLING_RESTART;
 
     switch (differs) {
@@ -391,7 +397,7 @@ bool rolling_is_current(struct context *c, struct turn *t, struct local *i)
     return !s || !service_has_spec(s) || difference(c, t, i, s, &why, &at_us) == DIFFERS_NOT;
 }
 
-/* Since it left lookups another one of its service got ill. */
+/* Whether another instance of the service became unhealthy after this one left the lookups. */
 static bool is_missed(const struct context *c, const struct turn *t, const struct service *s,
                       struct local *i)
 {
@@ -403,9 +409,9 @@ static bool is_missed(const struct context *c, const struct turn *t, const struc
     progress_look(&c->catalog, s, &p);
     if (!p.well && p.wanted > 1 && !ulid_equal(&i->spec_id, &s->row.spec))
         return true;
-    p.well++; /* itself */
-    return !all_are_back(t, s, &i->behind, &p, &at_us) &&
-           p.well + parallelism(c, s) <= p.wanted; /* else the others are replaced with it */
+    p.well++; /* count this instance */
+    /* Otherwise the others are just part of the same batch. */
+    return !all_are_back(t, s, &i->behind, &p, &at_us) && p.well + parallelism(c, s) <= p.wanted;
 }
 
 const char *rolling_is_off(struct context *c, struct turn *t, struct local *i)

@@ -35,28 +35,29 @@
 struct local;
 
 #define ROLLING_TIMEOUT (30 * KITH_SEC)
-#define ROLLING_ROOM    (5 * KITH_SEC) /* no host has room for another one beside it: it restarts */
+/* If no replacement is placed in this time, the instance restarts in place. */
+#define ROLLING_ROOM (5 * KITH_SEC)
 
 enum rolling {
     ROLLING_CURRENT, /* nothing to do */
-    ROLLING_WAITS,   /* behind, but it is another's turn */
+    ROLLING_WAITS,   /* outdated, but not its turn yet */
     ROLLING_RESTART,
-    ROLLING_RENEW,  /* another one of its slot is to start first */
+    ROLLING_RENEW,  /* start a replacement in the same slot first */
     ROLLING_SIGNAL, /* only values changed, and the service wants a SIGHUP for that */
 };
 
-/* For an instance whose process is up. *ret_why is static text. *at_us is lowered to when to ask again. */
+/* Decides for an instance whose process is up. *ret_why is static text. Lowers *at_us to when to call again. */
 enum rolling rolling_turn(struct context *c, struct turn *t, struct local *i, const char **ret_why,
                           kith_time *at_us);
-/* Before the first start of one: false: it is to have the present version. Else the one before it, in *ret. */
+/* Before an instance's first start: returns true, with the previous version in *ret, while the current version is
+ * still being tried on another instance. */
 bool rolling_proven(const struct context *c, const struct turn *t, const struct local *i,
                     struct ulid *ret);
-/* Something else is wanted than what its last process was started for: another specification, or that it begins
- * again. */
+/* Whether there is a new specification or a restart request since the instance's last start. */
 bool rolling_has_news(const struct context *c, const struct service *s, const struct local *i);
-/* What is wanted is what it runs: nothing is to take over from it. */
+/* Whether the instance is up to date, and needs no replacement. */
 bool rolling_is_current(struct context *c, struct turn *t, struct local *i);
-/* It is about to restart: why it is not to, after all. NULL: it is. */
+/* For an instance that is about to restart: returns a reason to cancel the restart, or NULL. */
 const char *rolling_is_off(struct context *c, struct turn *t, struct local *i);
 
 #endif

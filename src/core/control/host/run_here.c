@@ -6,7 +6,7 @@
 #include "core/control/services/claims.h"
 #include "core/state/journal.h"
 
-/* Zeroed: it was granted to no host. */
+/* Returns a zeroed grant if no host was granted the run. */
 static struct job_run grant_of(const struct turn *t, const struct local *i)
 {
     struct arena mem = {0};
@@ -18,7 +18,7 @@ static struct job_run grant_of(const struct turn *t, const struct local *i)
     return ret;
 }
 
-/* Its host reports that it will not start the attempt that was granted. */
+/* Whether the grantee reports that it will not start the granted attempt. */
 static bool is_refused(const struct context *c, const struct job_run *grant)
 {
     const struct instance *i = catalog_instance(&c->catalog, &grant->node, &grant->id);
@@ -38,13 +38,13 @@ static bool is_here(const struct context *c, const struct job_run *grant)
     return ulid_equal(&grant->node, &c->self);
 }
 
-/* Another host has it, and may start it. */
+/* Whether another host has the grant, and may start the run. */
 static bool is_taken(const struct context *c, const struct job_run *grant)
 {
     return !ulid_is_zero(&grant->node) && !is_here(c, grant) && !is_refused(c, grant);
 }
 
-/* This host was granted it before it lost or dropped its record of the run. It may have started it then. */
+/* Whether this host was granted the run before it lost or dropped its record. The run may have started then. */
 static bool is_forgotten(const struct context *c, const struct job_run *grant,
                          const struct local *i)
 {
@@ -61,7 +61,7 @@ bool run_here_has_chance(const struct context *c, const struct turn *t, const st
     return !is_taken(c, &grant);
 }
 
-/* Who is missing is of interest only when they are too few: else it takes some milliseconds. */
+/* Names the missing voters only if there is no quorum. With a quorum the wait takes milliseconds. */
 static void say_wait(const struct context *c, struct local *i)
 {
     struct arena mem = {0};
@@ -96,7 +96,7 @@ bool run_here_may_start(struct locals *locals, struct context *c, struct turn *t
     return false;
 }
 
-/* It was withdrawn, or refused. */
+/* Whether the run was withdrawn or refused before it started. */
 static bool is_unstarted(const struct local *i)
 {
     return i->run_ms &&
@@ -141,7 +141,7 @@ void run_here_review(struct locals *locals, struct context *c, struct turn *t, s
     lifecycle_rest(locals, c, t, i, INSTANCE_STATE_STOPPED);
 }
 
-/* Its claim may still be on its way, or may have been granted while this host was away. */
+/* The run's claim may still be in flight, or may have been granted while this host was down. */
 static bool may_be_granted(const struct locals *locals, const struct turn *t, const struct local *i)
 {
     struct arena mem = {0};

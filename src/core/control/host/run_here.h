@@ -12,23 +12,25 @@ struct locals;
 
 #define RUN_HERE_KEPT 10u
 
-/* PHASE_IDLE, and all else is there. False: it waits, or is not to run here. */
+/* For PHASE_IDLE, when the other preconditions are met. Returns false while the run waits for its grant, or if it
+ * must not run here. */
 bool run_here_may_start(struct locals *locals, struct context *c, struct turn *t, struct local *i);
-/* PHASE_IDLE: its service was stopped before it began, and it is to run here all the same. */
+/* For PHASE_IDLE. Whether a run that was stopped before it started should run here after all. */
 bool run_here_has_chance(const struct context *c, const struct turn *t, const struct local *i);
-/* It is not to be started here any more. */
+/* Whether a pending run is neither placed on this host nor granted to it. */
 bool run_here_is_over(const struct context *c, const struct turn *t, const struct local *i);
-/* PHASE_IDLE: it is one of the last. */
+/* For PHASE_IDLE. Whether this is one of the job's last RUN_HERE_KEPT finished runs. */
 bool run_here_is_kept(const struct locals *locals, const struct local *i);
 
 /* Reports a run that this host was granted and will not start: because it may have started it before, or because the
  * other side of a partition placed a run for another time. */
 void run_here_review(struct locals *locals, struct context *c, struct turn *t, struct local *i);
-/* This host was granted it, or may be, and did not start it. Its row has to say so until it starts the run, or another
- * host is granted it. */
+/* Whether this host was granted the run, or may be, and did not start it. The row must stay as proof of that until
+ * the run starts here or is granted to another host. */
 bool run_here_is_witness(const struct locals *locals, const struct context *c, const struct turn *t,
                          const struct local *i);
-/* This host could not start it, and others have had their turn: it is handed on no more, and has failed. */
+/* Whether a run that this host could not start must fail instead of moving on, because other hosts have had their
+ * chance. */
 bool run_here_is_hopeless(const struct turn *t, const struct local *i);
 
 #endif

@@ -4,8 +4,8 @@
 #include "core/control/host/lease.h"
 #include "core/control/host/local.h"
 
-/* It may run, though its host is silent. One of whose host nothing is known any more is a row that came late: that host
- * was forgotten. */
+/* An instance on an unreachable host may still be running. If the host is unknown, it was forgotten and the row
+ * arrived late. */
 static bool may_run(const struct context *c, const struct instance *i)
 {
     const struct member *host = members_get(c->catalog.members, instance_node(i));
@@ -14,7 +14,7 @@ static bool may_run(const struct context *c, const struct instance *i)
            host->state != MEMBER_STATE_LEFT && host->state != MEMBER_STATE_UNKNOWN;
 }
 
-/* Of this slot, at another host; NULL: none. */
+/* Returns an instance of the same slot that may be running on another host, or NULL. */
 static const struct instance *former(const struct context *c, const struct local *i)
 {
     const struct service *s = catalog_get(&c->catalog, &i->service);

@@ -15,10 +15,11 @@
 struct local;
 struct locals;
 
-/* PHASE_IDLE, all else is there. False: it waits, and its row says for what. */
+/* For PHASE_IDLE, as the last precondition of a start. Returns false while the instance must wait. */
 bool sole_may_start(struct locals *locals, struct context *c, struct turn *t, struct local *i,
                     kith_time *at_us);
-/* PHASE_UP, and the placement of its slot names another one: it ends for that. */
+/* For PHASE_UP, when the placement names another instance. Whether this instance must stop so that the other can
+ * start. */
 bool sole_gives_way(const struct context *c, const struct local *i, const struct placement *p);
 
 #endif

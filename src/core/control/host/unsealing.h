@@ -5,12 +5,14 @@
  */
 #include "core/control/host/local.h"
 
-/* True: it cannot start yet, since a secret is not set or not sealed to this host, and its row says so. */
+/* Returns true if the instance cannot start, because a secret is not set or not sealed to this host. Its row then
+ * shows the reason. */
 bool unsealing_awaits(struct context *c, struct turn *t, struct local *i);
 
-/* Fills in the secrets of i->run; they lie in mem. False: as above, and nothing is filled in. */
+/* Decrypts the secrets into i->run, allocated in mem. Returns false, and fills in nothing, if a secret is
+ * unavailable. */
 bool unsealing_begin(struct context *c, struct turn *t, struct local *i, struct arena *mem);
-/* Wipes them, once the effect has its copy. */
+/* Wipes the secrets. Call once the start effect has its own copy. */
 void unsealing_end(struct local *i);
 
 #endif

@@ -12,10 +12,10 @@
 #define UPTIME_OUTAGES 256u
 
 struct outage {
-    kith_time from_us, until_us; /* KITH_NEVER: it lasts */
+    kith_time from_us, until_us; /* KITH_NEVER: ongoing */
 };
 
-struct uptime { /* a zeroed one is valid: it has not been ready yet */
+struct uptime { /* valid when zeroed: never ready so far */
     bool began;
     kith_time since_us;
     struct outage *outages; /* owned, the oldest first */
@@ -26,8 +26,8 @@ struct uptime_share {
     kith_time observed_us, ready_us;
 };
 
-void uptime_deinit(struct uptime *u); /* and it is a zeroed one again */
-/* Whenever that may have changed. */
+void uptime_deinit(struct uptime *u); /* leaves it zeroed and reusable */
+/* Call whenever the readiness may have changed. */
 void uptime_note(struct uptime *u, bool ready, kith_time now_us);
 struct uptime_share uptime_of(const struct uptime *u, kith_time window_us, kith_time now_us);
 

@@ -3,7 +3,7 @@
 #include "core/control/catalog/lost.h"
 #include "core/control/common/context.h"
 
-/* Tells others whether it is to be used. */
+/* Sets `yields` in the instance's row, which removes it from lookups. */
 static void show(struct context *c, struct turn *t, struct local *i, bool yields)
 {
     if (i->yield.shown == yields)
@@ -33,14 +33,15 @@ static void ask(const struct context *c, struct turn *t, const struct local *i,
     buf_deinit(&out);
 }
 
-/* With this one gone there would be fewer healthy ones than wanted: another slot lacks one, which this may fill. What
- * is on a host that is only expected back is no reason to end something. */
+/* Whether the service would have too few healthy instances without this one, which could then fill another slot.
+ * Instances on a restarting host do not count. */
 static bool is_needed(const struct context *c, const struct service *s, const struct local *i)
 {
     struct instance *other;
     uint32_t others = 0;
 
-    if (i->state != INSTANCE_STATE_RUNNING || i->renews) /* what is outdated fills no other slot */
+    /* An outdated instance cannot fill another slot. */
+    if (i->state != INSTANCE_STATE_RUNNING || i->renews)
         return false;
     INSTANCES_FOREACH (other, service_instances(s))
         others += instance_healthy(&c->catalog, other) && !ulid_equal(instance_id(other), &i->id) &&
@@ -48,7 +49,7 @@ static bool is_needed(const struct context *c, const struct service *s, const st
     return others < service_wanted(&c->catalog, s);
 }
 
-/* As far as the rows here tell: else nobody need be asked. */
+/* Checks the local rows first, to avoid a pointless request. */
 static bool is_worth_asking(const struct context *c, const struct local *i,
                             const struct placement *p)
 {
@@ -90,7 +91,7 @@ bool yield_settle(struct context *c, struct turn *t, struct local *i, const stru
         return true;
     take_answer(c, t, i);
     if (t->now_us >= y->next_us) {
-        if (y->step == YIELD_ASKS_AGAIN) { /* and had no answer */
+        if (y->step == YIELD_ASKS_AGAIN) { /* the second confirmation timed out */
             show(c, t, i, false);
             y->timeouts += y->timeouts < YIELD_DOUBLINGS_MAX;
         }
@@ -102,14 +103,15 @@ bool yield_settle(struct context *c, struct turn *t, struct local *i, const stru
     return false;
 }
 
-/* Others may end for it, those that are given up also when it is itself: it goes on until there is another one. */
+/* Whether another instance may stop in favour of `i`. A given-up instance may replace another given-up one, since it
+ * keeps running until it has a successor itself. */
 static bool is_well(const struct local *i, bool other_given_up)
 {
     return i->phase == PHASE_UP && i->state == INSTANCE_STATE_RUNNING && i->lasted &&
            (!i->given_up || other_given_up) && !i->renews;
 }
 
-/* Whether the one here goes before the other, which is healthy. */
+/* Whether the local instance has priority over the other, healthy one. The older instance wins. */
 static bool precedes(const struct local *i, const struct slot_told *other)
 {
     if (i->given_up || i->renews || i->state != INSTANCE_STATE_RUNNING)
@@ -139,7 +141,7 @@ bool yield_beside(struct locals *locals, struct context *c, struct turn *t, stru
     return t->now_us >= y->next_us;
 }
 
-/* ---- the other side ---- */
+/* ---- messages ---- */
 
 void yield_asked(struct locals *locals, struct context *c, struct turn *t,
                  const struct incoming *in)
@@ -189,7 +191,7 @@ void yield_told(struct locals *locals, struct context *c, const struct incoming 
     arena_deinit(&mem);
 }
 
-/* ---- before one starts ---- */
+/* ---- before a start ---- */
 
 static bool still_answers(struct lost *lost, const struct context *c, struct turn *t,
                           const struct instance *i, kith_time *at_us)
@@ -200,7 +202,7 @@ static bool still_answers(struct lost *lost, const struct context *c, struct tur
     if (!host || host->forgotten || i->state != INSTANCE_STATE_RUNNING || i->given_up || i->renews)
         return false;
     if (host->state == MEMBER_STATE_ALIVE && !ulid_equal(&host->id, &c->self))
-        return true; /* back again: it is about to be named */
+        return true; /* the host is back, and the placement will name its instance */
     if (host->state != MEMBER_STATE_DEAD || !i->ports_n)
         return false;
     const struct instance_row *says = instance_says(i, &mem);

@@ -17,28 +17,28 @@
 struct context;
 struct lost;
 
-#define YIELD_AFTER (1 * KITH_SEC) /* out of lookups before it is told to end */
-#define YIELD_AGAIN (1 * KITH_SEC) /* the other host is asked again */
-/* That time doubles whenever the second confirmation times out. A slow host would otherwise never confirm in time, and
- * the instance would leave and enter the lookups forever, which adds to the load of all hosts. */
+#define YIELD_AFTER (1 * KITH_SEC) /* time out of lookups before the instance is stopped */
+#define YIELD_AGAIN (1 * KITH_SEC) /* interval for repeating the request to the other host */
+/* YIELD_RETRY doubles whenever the second confirmation times out. A slow host would otherwise never confirm in time,
+ * and the instance would leave and enter the lookups forever, which adds to the load of all hosts. */
 #define YIELD_DOUBLINGS_MAX 5
 
-/* For an instance whose process is up, and the placement of its slot, which names another one on another host. True: it
- * is to end now. `at_us` is lowered to when to ask again. */
+/* For an instance whose process is up, when `p` names another instance on another host. Returns true if it must stop
+ * now. Lowers *at_us to when to call again. */
 bool yield_settle(struct context *c, struct turn *t, struct local *i, const struct placement *p,
                   kith_time *at_us);
-/* The same where the placement names another one on this host, which took over from it or was to do so. */
+/* Like yield_settle(), when `p` names a replacement on this host. */
 bool yield_beside(struct locals *locals, struct context *c, struct turn *t, struct local *i,
                   const struct placement *p, kith_time *at_us);
-/* The placement names it, or nobody: it stays as far as this module goes. */
+/* Cancels any yield. Call when the placement names this instance or none. */
 void yield_stay(struct context *c, struct turn *t, struct local *i);
 
-/* One that is to start here waits: a peer of an earlier release placed it, which takes a daemon that is away for the
- * end of all that it started, and what its slot had still answers, or is being asked. */
+/* Whether a start must wait because the slot's previous instance still responds or is being probed. This applies to
+ * placements by an earlier release, which assumes that instances stop with their daemon. */
 bool yield_awaits(struct lost *lost, const struct context *c, struct turn *t, const struct local *i,
                   kith_time *at_us);
 
-/* Messages slot_ask and slot_told, of other hosts. */
+/* Handle slot_ask and slot_told from other hosts. */
 void yield_asked(struct locals *locals, struct context *c, struct turn *t,
                  const struct incoming *in);
 void yield_told(struct locals *locals, struct context *c, const struct incoming *in);

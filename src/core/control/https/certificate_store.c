@@ -31,7 +31,8 @@ int certificate_store_put(struct turn *t, const struct ulid *id, struct certific
     return r;
 }
 
-/* `former`, and those that lost a race long ago. A recent one may be of a row that has not arrived yet. */
+/* Deletes the secret `previous`, and any older than an hour, which lost a race. A newer secret may belong to a row
+ * that has not arrived yet. */
 static void delete_secrets(struct turn *t, const struct ulid *id, const struct ulid *former)
 {
     struct arena mem = {0};

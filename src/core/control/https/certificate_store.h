@@ -10,19 +10,19 @@
 #include "core/control/catalog/certificate_rows.h"
 #include "core/control/common/context.h"
 
-/* These return 0, or as state_put(). */
+/* These three return 0, or an error of state_put(). */
 int certificate_store_put(struct turn *t, const struct ulid *id, struct certificate_row row);
-/* With the key of a result, in place of the stored one. */
+/* Writes the row, and replaces the stored key and chain with those of `result`. */
 int certificate_store_replace(const struct context *c, struct turn *t, const struct ulid *id,
                               struct certificate_row row, const struct acme_result *result);
 /* Removes the key, and keeps the row. */
 int certificate_store_clear(struct turn *t, const struct ulid *id, struct certificate_row row);
 
-/* As sealing_open(). The caller wipes the value. */
+/* Decrypts the key and chain. Returns NULL, or an error as sealing_open() does. The caller wipes the value. */
 const char *certificate_store_open(struct bytes *ret, const struct context *c,
                                    const struct state *state, const struct site_certificate *cert,
                                    struct arena *mem);
-/* NULL, or why this host cannot open it. */
+/* Returns NULL, or why this host cannot decrypt the certificate. */
 const char *certificate_store_try(const struct context *c, const struct state *state,
                                   const struct site_certificate *cert);
 void certificate_store_wipe(struct bytes value);

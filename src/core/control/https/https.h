@@ -9,7 +9,7 @@
 
 #define HTTPS_LOOK (1 * KITH_MIN) /* the wall clock may have been set */
 
-struct https { /* a zeroed one is valid */
+struct https { /* valid when zeroed */
     struct ordering ordering;
     struct serving serving;
     bool used, listens;
@@ -22,11 +22,11 @@ struct https { /* a zeroed one is valid */
 
 void https_deinit(struct https *h);
 
-/* Any row that has changed, after the catalog has it. */
+/* Call for any changed row, after the catalog has been updated. */
 void https_row(struct https *h, struct context *c, const struct turn *t, const struct row *row);
-/* Whether the ingress of this host listens. It gets its certificates at once, before HAProxy is configured. */
+/* Sets whether this host's ingress listens. Its certificates are sent immediately, before HAProxy is configured. */
 void https_listen(struct https *h, const struct context *c, struct turn *t, bool listens);
-/* EVENT_ACME. */
+/* Handles EVENT_ACME. */
 void https_answered(struct https *h, struct context *c, struct turn *t,
                     const struct acme_result *result);
 /* Returns when to call it again. */

@@ -22,9 +22,9 @@ static int64_t backoff_ms(int64_t first_ms, uint64_t failures, int64_t max_ms)
     return failures ? least(first_ms << (failures < 16 ? failures - 1 : 15), max_ms) : 0;
 }
 
-/* ---- when ---- */
+/* ---- scheduling ---- */
 
-/* The jitter spreads names that were issued together. */
+/* Renewal is due after two thirds of the lifetime. The jitter spreads names that were issued together. */
 static int64_t wanted_ms(const struct site_certificate *cert)
 {
     const struct certificate_row *row = &cert->row;
@@ -142,7 +142,7 @@ static bool is_within(struct certificate_row *row, struct budget b, uint32_t max
     return false;
 }
 
-/* A retry overrides the budgets of teams. That of the cluster stands for a limit of the CA, so a retry waits for it. */
+/* A manual retry overrides the team budgets. The cluster budget reflects a limit of the CA, so it always applies. */
 static bool fits_budgets(struct site_certificate *cert, const struct state *state, int64_t now_ms,
                          struct arena *mem)
 {
@@ -184,7 +184,7 @@ bool order_policy_begin(struct site_certificate *cert, const struct state *state
 
 /* ---- after an order ---- */
 
-/* After the CA has issued a certificate, usable or not: at most 4 a week for a name. 0: it has issued none. */
+/* The wait after the CA has issued a certificate, usable or not: at most 4 a week for a name. 0 if it issued none. */
 static int64_t issued_wait_ms(const struct acme_result *result)
 {
     return least(most(result->not_after_ms - result->not_before_ms, 0) / 4, 2 * ORDER_DAY_MS);
@@ -220,7 +220,7 @@ static void fail(struct certificate_row *row, const struct acme_result *result, 
         row->ordered_ms_n--;
     if (!row->unreachable_ms)
         return;
-    /* The check goes on, so that a corrected DNS record takes effect soon. */
+    /* The reachability check continues, so that a corrected DNS record takes effect soon. */
     row->unchecked_ms = now_ms + most(wait_ms, ORDER_HOUR_MS);
     if (result->outcome != ACME_OUTCOME_RATE_LIMITED && !issued_wait_ms(result))
         row->next_ms = now_ms + least(wait_ms, ORDER_BACKOFF_MS);

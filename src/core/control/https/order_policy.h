@@ -16,26 +16,29 @@
 
 #define ORDER_BACKOFF_MS  (15 * ORDER_MINUTE_MS) /* it doubles up to a day */
 #define ORDER_CLUSTER_MAX 150u                   /* orders in 3 hours */
-#define ORDER_AUTHOR_MAX  10u                    /* new names in a week, of one set of roles */
-#define ORDER_LIMITED_MAX 25u                    /* and of all that are no administrators */
+#define ORDER_AUTHOR_MAX  10u /* new names per week for one team (a set of roles) */
+#define ORDER_LIMITED_MAX 25u /* new names per week for all non-administrators together */
 
-/* The next attempt. It may be in the past. */
+/* The time of the next attempt. It may be in the past. */
 int64_t order_policy_due_ms(const struct site_certificate *cert, const struct https_settings *s);
-/* How much longer to wait after a lease has expired, if so many claims in a row had no result. */
+/* The extra wait after another host's lease has expired. `unfinished` is the number of consecutive claims without a
+ * result. */
 int64_t order_policy_takeover_ms(const struct site_certificate *cert, uint64_t unfinished,
                                  int64_t now_ms);
 
-/* Takes in the check of a name. True: it is to be ordered now. The row borrows from the result. */
+/* Applies the result of a name's reachability check. Returns true if it should be ordered now. The row borrows from
+ * the result. */
 bool order_policy_checked(struct certificate_row *row, const struct acme_result *result,
                           int64_t now_ms);
-/* Counts an order in the row. False: a budget is used up, and the row says until when. Texts and lists in mem. */
+/* Counts an order in the row. Returns false if a budget is used up; the row then shows until when. Allocates the
+ * row's strings and lists in mem. */
 bool order_policy_begin(struct site_certificate *cert, const struct state *state, int64_t now_ms,
                         struct arena *mem);
-/* Takes in the result of an order, but for the certificate itself. The row borrows from the result. */
+/* Applies the result of an order, except for the certificate itself. The row borrows from the result. */
 void order_policy_ended(struct certificate_row *row, const struct acme_result *result,
                         const struct https_settings *s, int64_t now_ms);
 
-/* Ends the back-off. Returns NULL, or why it does not, in mem. */
+/* Ends the backoff. Returns NULL, or the reason for refusing, in mem. */
 const char *order_policy_retry(struct site_certificate *cert, bool force, int64_t now_ms,
                                struct arena *mem);
 

@@ -16,7 +16,7 @@
 
 struct pass {
     struct ordering *o;
-    struct key_store *store; /* NULL while a result is taken in */
+    struct key_store *store; /* NULL while a result is handled */
     struct context *c;
     struct turn *t;
     struct certificates *all;
@@ -32,7 +32,7 @@ static bool is_due(struct pass *p, kith_time at_us)
     return at_us <= p->t->now_us;
 }
 
-/* Only for a time that is near enough to matter. */
+/* Converts a wall clock time to monotonic time; KITH_NEVER if it is more than a day away. */
 static kith_time from_wall(const struct pass *p, int64_t at_ms)
 {
     return at_ms > p->now_ms + ORDER_DAY_MS ? KITH_NEVER
@@ -52,7 +52,7 @@ static void send(struct pass *p, const struct order_task *task, struct effect_ac
     effects_add(p->t->out, &(struct effect){.kind = EFFECT_ACME, .acme = e});
 }
 
-/* Its files stay until the result is on this host's disk. */
+/* The task's files stay until the result is on this host's disk. */
 static void release(struct pass *p, struct order_task *task)
 {
     effects_add(p->t->out, &(struct effect){.kind = EFFECT_ACME,
@@ -61,7 +61,7 @@ static void release(struct pass *p, struct order_task *task)
     task->phase = ORDER_FREE;
 }
 
-/* ---- which host ---- */
+/* ---- choosing the ordering host ---- */
 
 static struct ulid note_id(const struct ulid *node, struct arena *mem)
 {
@@ -74,7 +74,7 @@ struct orderer {
     bool selected;
 };
 
-/* Hosts without lego take turns, so that the first one that gets it is found. */
+/* Hosts without lego take turns, so that an installation on any of them is noticed. */
 static struct orderer elect(const struct context *c, const struct state *state)
 {
     const struct members *members = c->catalog.members;
@@ -211,7 +211,7 @@ static kith_time due_us(const struct pass *p, const struct site_certificate *cer
 
     if (!lease)
         return at_us;
-    if (ulid_equal(&lease->row.node, &p->c->self)) /* resume() has it */
+    if (ulid_equal(&lease->row.node, &p->c->self)) /* left to resume_task() */
         return KITH_NEVER;
     kith_time free_us =
         lease_over_us(lease) +
@@ -269,7 +269,7 @@ static void ordered(struct pass *p, struct order_task *task, const struct site_c
         row.source = 0;
         r = certificate_store_replace(p->c, p->t, &task->subject, row, result);
     }
-    if (!wrote(p, r)) /* resume() gets the result again */
+    if (!wrote(p, r)) /* resume_task() fetches the result again */
         return;
     if (!obsolete && !has_own)
         log_result(p, row.name, result);
@@ -301,7 +301,7 @@ void ordering_answered(struct ordering *o, struct context *c, struct turn *t,
 
 /* ---- tasks that have asked for a lease ---- */
 
-/* NULL, or why one of its secrets cannot be opened. */
+/* Returns NULL, or why one of the order's secrets cannot be decrypted. */
 static const char *open_secrets(struct pass *p, struct effect_acme *e)
 {
     const struct https_dns *dns = &e->settings.dns;
@@ -348,7 +348,8 @@ static void run(struct pass *p, struct order_task *task, const struct site_certi
         certificate_store_wipe(e.credentials[i]);
 }
 
-/* A grant that comes after the task has given up is taken up by resume(). So lego never starts on an old grant. */
+/* A grant that arrives after the task has given up is handled by resume_task(). So lego never starts on an old
+ * grant. */
 static void advance(struct pass *p, struct order_task *task)
 {
     const struct lease_known *lease = lease_of(&p->c->catalog, &task->subject);
@@ -451,7 +452,8 @@ static bool is_record_in_use(struct pass *p, const struct site_certificate *cert
     return has_task(p->o, &other);
 }
 
-/* The one that has waited longest. A new name waits from its claim on, so new names cannot starve renewals. */
+/* Returns the due certificate that has waited longest. A new name waits from its claim on, so new names cannot
+ * starve renewals. */
 static const struct site_certificate *next_due(struct pass *p)
 {
     const struct site_certificate *best = NULL;
@@ -474,7 +476,8 @@ static const struct site_certificate *next_due(struct pass *p)
     return best;
 }
 
-/* Until the CA has issued to this account, one at a time: parallel first orders would each register it. */
+/* Until the CA has issued a certificate to this account, orders run one at a time: parallel first orders would each
+ * register the account. */
 static bool has_room(const struct pass *p)
 {
     bool busy = false;
@@ -552,7 +555,7 @@ kith_time ordering_settle(struct ordering *o, struct key_store *store, struct co
         if (task->phase != ORDER_CLAIMING && task->phase != ORDER_RUNNING)
             continue;
         advance(&p, task);
-        if (task->phase == ORDER_FREE) /* its place can be used */
+        if (task->phase == ORDER_FREE) /* another task can start */
             (void)is_due(&p, t->now_us + CLAIMING_AGAIN);
     }
     arena_deinit(&p.mem);

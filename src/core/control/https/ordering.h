@@ -23,7 +23,7 @@
 
 #define ORDERING_TASKS 4u
 #define ORDERING_LEASE (30 * KITH_SEC)
-#define ORDERING_LEGO  (15 * KITH_SEC) /* between two looks for it, where it is missing */
+#define ORDERING_LEGO  (15 * KITH_SEC) /* between two checks for a missing lego */
 
 struct key_store;
 
@@ -42,9 +42,9 @@ struct order_task {
     kith_time ask_us, give_up_us;
 };
 
-struct ordering { /* a zeroed one is valid and idle */
+struct ordering { /* valid and idle when zeroed */
     struct order_task tasks[ORDERING_TASKS];
-    kith_time pause_us; /* no task starts before */
+    kith_time pause_us; /* no task starts before this time */
     kith_time prune_us;
 };
 

@@ -16,7 +16,8 @@ static int compare_ids(const void *a, const void *b)
     return ulid_compare(a, b);
 }
 
-/* True: the mesh thread has this version, or gets it with *pem. Otherwise it keeps the former one. */
+/* Returns true if the mesh thread has this version, or gets it with *pem. Otherwise that thread keeps the previous
+ * version. */
 static bool open_once(struct bytes *pem, const struct serving *s, const struct context *c,
                       const struct turn *t, const struct site_certificate *cert, struct arena *mem)
 {

@@ -7,8 +7,8 @@
 #include "core/control/catalog/certificate_rows.h"
 #include "core/control/common/context.h"
 
-struct serving {       /* a zeroed one is valid */
-    struct ulid *sent; /* `stored` of those that the mesh thread has, sorted */
+struct serving {       /* valid when zeroed */
+    struct ulid *sent; /* owned, sorted: the `stored` ids of the certificates already sent */
     uint32_t sent_n;
     uint64_t hash; /* of the last effect without its keys; 0: it was empty */
 };

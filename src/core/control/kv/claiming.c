@@ -6,7 +6,7 @@
 #include "core/control/kv/key_store.h"
 #include "core/control/kv/paxos/proposer.h"
 
-/* Nobody waits for what comes of it: the row tells. */
+/* There is no response: the requester learns the result from the row. */
 static void propose(struct key_store *store, struct context *c, struct turn *t,
                     const struct key_op *ops, uint32_t ops_n)
 {
@@ -74,7 +74,7 @@ void claiming_receive_lease(struct key_store *store, struct context *c, struct t
     arena_deinit(&mem);
 }
 
-/* Who decides; NULL: this peer does. */
+/* Returns the host that is the proposer, or NULL if this host must propose. */
 static const struct member *keeper_of(const struct context *c)
 {
     struct ulid keeper;
@@ -170,7 +170,7 @@ kith_time claiming_settle(struct key_store *store, struct locals *locals, struct
         i->lease.sends = false;
         if (!i->claims)
             continue;
-        i->claims = false; /* host.h says it again whenever it looks at it */
+        i->claims = false; /* host_settle() sets it again at each visit */
         if (t->now_us >= i->claim_us) {
             i->claim_us = t->now_us + CLAIMING_AGAIN;
             ask(store, c, t, i);

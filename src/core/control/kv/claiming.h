@@ -15,16 +15,16 @@ struct context;
 struct key_store;
 struct locals;
 
-/* Returns when to come again. */
+/* Sends the run claims and lease requests that are due. Returns when to call again. */
 kith_time claiming_settle(struct key_store *store, struct locals *locals, struct context *c,
                           struct turn *t);
-/* The row of table lease is to be so, whatever the lease is of. */
+/* Proposes a row of table lease, for any kind of lease. */
 void claiming_lease(struct key_store *store, struct context *c, struct turn *t, struct bytes key,
                     const struct lease_row *row);
-/* Message claim_run, of another host. */
+/* Handles claim_run from another host. */
 void claiming_receive(struct key_store *store, struct context *c, struct turn *t,
                       const struct incoming *in);
-/* Message claim_lease, of another host. */
+/* Handles claim_lease from another host. */
 void claiming_receive_lease(struct key_store *store, struct context *c, struct turn *t,
                             const struct incoming *in);
 

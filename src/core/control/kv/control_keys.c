@@ -16,14 +16,14 @@
 
 #include <string.h>
 
-/* Who decides: the first of the living who have a vote, by rendezvous hashing of this. One id for all keys, so that a
- * transaction is one decision, whichever keys it is about. */
+/* The proposer is the first live voter by rendezvous hashing of this id. All keys share one id, so that any
+ * transaction is a single decision. */
 static const struct ulid keeper_id = {.b = "keys and locks  "};
 
 struct key_lock {
     struct bytes key; /* owned */
     struct ulid session, node;
-    kith_time unknown_us; /* since when nothing is known of the session; KITH_NEVER: something is */
+    kith_time unknown_us; /* since when the session's row is missing; otherwise KITH_NEVER */
     TREE_ENTRY(key_lock) by_key;
 };
 
@@ -49,7 +49,7 @@ void control_keys_deinit(struct control_keys *k)
     drop(k, l);
 }
 
-/* ---- what there is ---- */
+/* ---- the index of locks ---- */
 
 static void take_lock(struct control_keys *k, const struct row *row)
 {
@@ -125,7 +125,8 @@ static bool has_ended(struct key_store *store, struct context *c, struct turn *t
     const struct session_place *counts =
         session_places_find(&store->sessions.places, &l->session, &c->self).counts;
 
-    /* The voters need a row that ends it, which follows the death of its host in a moment (orphans.h). */
+    /* The voters need a row that ends the session. It follows soon after the death of the session's host
+     * (orphans.h). */
     if (sessions_valid(store, c, t, &l->session, &node, &value) ||
         (counts && !counts->ended && renewals_are_confirmed(c))) {
         l->unknown_us = KITH_NEVER;
@@ -155,7 +156,7 @@ bool control_keys_keeper(const struct context *c, struct ulid *ret)
     return place_voter(&c->catalog, &keeper_id, ret);
 }
 
-/* With the rows that show that its session has ended, for the voters (renewals.h). */
+/* The request carries the rows that prove to the voters that the session has ended (renewals.h). */
 static void end_lock(struct key_store *store, struct context *c, struct turn *t,
                      const struct key_lock *l)
 {
@@ -190,7 +191,7 @@ kith_time control_keys_settle(struct key_store *store, struct context *c, struct
         return KITH_NEVER;
     if (!k->look && t->now_us < k->look_us)
         return k->look_us;
-    /* What is being ended now is not asked for once more with each row that comes. */
+    /* Do not propose a pending release again for every row that arrives. */
     if (t->now_us < k->look_us && k->look_us != KITH_NEVER)
         return k->look_us;
     k->look = false;
@@ -209,7 +210,7 @@ kith_time control_keys_settle(struct key_store *store, struct context *c, struct
     return k->look_us;
 }
 
-/* ---- room ---- */
+/* ---- capacity ---- */
 
 static void count_room(struct key_store *store, struct turn *t)
 {
@@ -268,7 +269,7 @@ static int put(struct turn *t, const struct key_op *op, struct arena *mem)
     return r;
 }
 
-/* Also a key that this host lacks: an earlier write of it may not have arrived yet. */
+/* Also deletes a key that this host lacks: an earlier write of it may not have arrived yet. */
 static int erase(struct turn *t, struct bytes key)
 {
     if (PLANTED(PLANT_DELETE_SKIPPED) && !state_get(t->state, TABLE_ID_KEY, key))
@@ -282,8 +283,7 @@ static int erase_tree(struct turn *t, struct bytes prefix)
     int r = 0;
 
     for (; r == 0 && row; row = next) {
-        next = state_next(t->state, row,
-                          prefix); /* `row` is in no order any more once it is deleted */
+        next = state_next(t->state, row, prefix); /* a deleted row cannot continue the iteration */
         r = erase(t, row->key);
     }
     return r;
@@ -340,7 +340,8 @@ static bool is_locked(const struct key_store *store, const struct key_op *op)
                                                : bytes_equal(l->key, op->key);
 }
 
-/* One write that asks for nothing first. What is locked is deleted with its lock, by the proposer. */
+/* Whether the request is a single unconditional write. A locked key must be deleted together with its lock, by the
+ * proposer. */
 static bool is_plain(const struct key_store *store, const struct change_keys *request)
 {
     const struct key_op *op = request->ops;
@@ -350,7 +351,7 @@ static bool is_plain(const struct key_store *store, const struct change_keys *re
             op->kind == KEY_OP_KIND_DELETE_TREE);
 }
 
-/* NULL: it can be read. */
+/* Returns an error message, or NULL if the request is valid. */
 static const char *refusal(const struct context *c, const struct change_keys *request)
 {
     size_t bytes = 0, value_max = KEY_OP_VALUE_MAX;
@@ -377,7 +378,8 @@ static const char *refusal(const struct context *c, const struct change_keys *re
     return NULL;
 }
 
-/* Another cluster writes one of these keys (catalog/realm_rows.h); NULL: none does. */
+/* Returns an error message if the request writes a key of a realm that is not active here (catalog/realm_rows.h), or
+ * NULL. */
 static const char *elsewhere(const struct turn *t, const struct change_keys *request,
                              struct arena *mem)
 {
@@ -397,7 +399,7 @@ static const char *elsewhere(const struct turn *t, const struct change_keys *req
     return NULL;
 }
 
-/* The proposer may not have heard of a session that was just opened. */
+/* The proposer may not yet have the row of a session that was just opened. */
 static void name_sessions(struct key_store *store, struct context *c, struct turn *t,
                           struct change_keys *request, struct arena *mem)
 {
@@ -418,7 +420,7 @@ static void name_sessions(struct key_store *store, struct context *c, struct tur
     request->records = records;
 }
 
-/* A proposer of an older release knows the indexes of clients as stamps only. */
+/* A proposer of an older release accepts indexes only as raw HLC timestamps. */
 static void name_stamps(struct turn *t, struct change_keys *request, struct arena *mem)
 {
     struct key_op *ops = arena_array(mem, request->ops_n, sizeof(*ops));

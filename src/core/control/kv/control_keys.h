@@ -12,11 +12,11 @@
 #include "core/state/turn.h"
 #include "lib/base/tree.h"
 
-#define KEYS_VALUE_EARLIER 65536u /* bytes of a value that hosts with an earlier version take */
+#define KEYS_VALUE_EARLIER 65536u /* value size limit of earlier versions, in bytes */
 #define KEYS_MAX           65536u
 #define KEYS_BYTES_MAX     (32u << 20)
-#define KEYS_COUNT         KITH_SEC /* what there is is counted so often at most while it is full */
-/* The proposer looks so often whether a lock that it could not end can be ended. */
+#define KEYS_COUNT         KITH_SEC /* minimum interval between recounts while the store is full */
+/* Interval at which the proposer retries the release of locks whose session has ended. */
 #define KEYS_LOOK KITH_SEC
 
 struct context;
@@ -26,11 +26,11 @@ struct key_lock;
 
 TREE_HEAD(key_locks, key_lock);
 
-struct control_keys {       /* a zeroed one is valid and empty */
-    struct key_locks locks; /* those that some session has */
-    bool look;              /* something that decides about them has changed */
-    kith_time look_us;      /* when they are looked at again */
-    uint32_t room;          /* so many more keys, and bytes, fit surely; both 0: not counted */
+struct control_keys {       /* valid and empty when zeroed */
+    struct key_locks locks; /* owned: the locks that a session holds */
+    bool look;              /* a key, lock, session or member has changed */
+    kith_time look_us;      /* the next check of the locks */
+    uint32_t room;          /* lower bounds of the free capacity; both 0: not counted */
     size_t room_bytes;
     kith_time counted_us;
 };
@@ -40,16 +40,16 @@ void control_keys_start(struct key_store *store, struct turn *t);
 /* A row of table key or lock has changed. */
 void control_keys_row(struct key_store *store, struct context *c, struct turn *t,
                       const struct row *row);
-/* A member came or went, and its sessions with it. */
+/* Call when a member has come up or gone down, which affects its sessions. */
 void control_keys_member(struct key_store *store, struct turn *t, const struct ulid *node);
 kith_time control_keys_settle(struct key_store *store, struct context *c, struct turn *t);
 
-/* Whether this peer is the one who decides, as far as it knows. */
+/* Whether this host is the proposer, in its own view. */
 bool control_keys_is_keeper(const struct context *c);
-/* Who does; false: nobody is alive. */
+/* Finds the proposer's host. Returns false if no voter is alive. */
 bool control_keys_keeper(const struct context *c, struct ulid *ret);
 
-/* Message change_keys, of a client or handed on by another peer. */
+/* Handles change_keys, from a client or forwarded by another host. */
 void control_keys_change(struct key_store *store, struct context *c, struct turn *t,
                          const struct incoming *in, bool forwarded);
 

@@ -11,7 +11,7 @@ uint64_t forwarding_first(const struct turn *t)
 {
     uint64_t first = 0;
 
-    for (unsigned i = 8; i < sizeof(t->post->boot.b); i++) /* its random part */
+    for (unsigned i = 8; i < sizeof(t->post->boot.b); i++) /* the random part of the boot id */
         first = first << 8 | t->post->boot.b[i];
     return first >> 4;
 }
@@ -61,9 +61,9 @@ void forwarding_send(struct key_store *store, struct context *c, struct turn *t,
     c->dirty = true;
 }
 
-/* ---- answers ---- */
+/* ---- responses ---- */
 
-/* At once: it is on the disks of those who decided it. */
+/* No need to wait for the local disk: the hosts that decided the result have stored it. */
 static void reply(struct turn *t, const struct forwarding *h, enum wire_kind kind,
                   struct bytes payload)
 {
@@ -73,7 +73,8 @@ static void reply(struct turn *t, const struct forwarding *h, enum wire_kind kin
     turn_reply(t, &in, kind, payload, 0);
 }
 
-/* The client is told with which message HTTP has it, and none of the records. */
+/* Merges the records and strips them from the response. Adds the number of the keyfeed update that makes the change
+ * visible over HTTP. */
 static void reply_changed(struct key_store *store, struct turn *t, const struct forwarding *h,
                           struct bytes payload)
 {

@@ -10,13 +10,13 @@
 #include "core/state/turn.h"
 
 #define HANDOVERS_MAX   512u
-#define FORWARDING_TIME (5 * KITH_SEC)  /* longer than a proposer takes to give up */
-#define FORWARDING_LAST (500 * KITH_MS) /* whoever ends for a while still answers what it has */
-/* Numbers of those of logs.h are below. */
+#define FORWARDING_TIME (5 * KITH_SEC)  /* longer than the proposer's timeout */
+#define FORWARDING_LAST (500 * KITH_MS) /* a host that shuts down still answers pending requests */
+/* The correlation numbers that logs.h uses are lower. */
 #define FORWARDING_FIRST (UINT64_C(1) << 62)
 
-/* Where a run begins to count what it asks others: an answer that was meant for the run before is taken for none of
- * this one's. */
+/* Returns a random starting point for this daemon run's correlation numbers, so that responses to the previous run
+ * match no request. */
 uint64_t forwarding_first(const struct turn *t);
 
 struct context;
@@ -26,11 +26,11 @@ struct forwarding {
     uint64_t number;
     struct ulid node;
     enum wire_kind kind;
-    uint64_t route, correlation; /* of the client's */
+    uint64_t route, correlation; /* of the client's request */
     kith_time until_us;
 };
 
-struct forwardings {          /* a zeroed one is valid and empty */
+struct forwardings {          /* valid and empty when zeroed */
     struct forwarding *items; /* owned */
     uint32_t count;
     uint64_t last;
@@ -38,13 +38,14 @@ struct forwardings {          /* a zeroed one is valid and empty */
 
 void forwardings_deinit(struct forwardings *h);
 
-/* To a member that lives. `payload` is of the kind's message; what is told in it leaves when it is on disk here. */
+/* Forwards a message of type `kind` to a live member. It is sent once this host's pending writes are on disk, since
+ * it may contain their rows. */
 void forwarding_send(struct key_store *store, struct context *c, struct turn *t,
                      const struct incoming *in, const struct ulid *node, enum wire_kind kind,
                      struct bytes payload);
-/* Message forwarded. False: it is none of these. */
+/* Handles message `forwarded`. Returns false if its correlation number belongs to another module. */
 bool forwarding_receive(struct key_store *store, struct turn *t, const struct incoming *in);
-/* A member came or went. */
+/* Call when a member has come up or gone down. */
 void forwarding_member(struct key_store *store, struct context *c, const struct turn *t,
                        const struct ulid *node);
 kith_time forwarding_settle(struct key_store *store, struct turn *t);

@@ -6,7 +6,6 @@
 
 #include <string.h>
 
-/* A host wants to start a run of a job. */
 static const char *claim(struct grants *g, struct turn *t, const struct key_op *op,
                          struct arena *mem)
 {
@@ -25,7 +24,7 @@ static const char *claim(struct grants *g, struct turn *t, const struct key_op *
     return NULL;
 }
 
-/* A host wants the lease of a slot. Whoever asks knows the row that it takes the place of. */
+/* Compare-and-set: the requested number must follow that of the current row. */
 static const char *take_lease(struct grants *g, struct turn *t, const struct key_op *op,
                               struct arena *mem)
 {
@@ -43,7 +42,7 @@ static const char *take_lease(struct grants *g, struct turn *t, const struct key
     return NULL;
 }
 
-/* A cluster wants to join by an invitation: the first one does. */
+/* Only the first cluster that uses an invitation joins. */
 static const char *join(struct grants *g, struct turn *t, const struct key_op *op,
                         struct arena *mem)
 {
@@ -61,7 +60,7 @@ static const char *join(struct grants *g, struct turn *t, const struct key_op *o
     return NULL;
 }
 
-/* An executor has decided, by the row that it takes the place of. */
+/* Accepts an executor's decision only if its number follows that of the current row. */
 static const char *decide(struct grants *g, struct turn *t, const struct key_op *op,
                           struct arena *mem)
 {

@@ -1,8 +1,8 @@
 #ifndef KITH_CONTROL_GRANTS_H
 #define KITH_CONTROL_GRANTS_H
 /*
- * What a majority grants on request, in rows that only proposers write: a job's run to a host, a slot's lease to an
- * instance, an invitation to a cluster, so that a token admits only one, and the next decision about batches to their
+ * Grants that a majority decides, in rows that only proposers write: a job's run to a host, a slot's lease to an
+ * instance, an invitation to a cluster (so that a token admits only one), and the next decision about batches to their
  * executor. The requester learns the result from the row.
  */
 #include "core/state/turn.h"
@@ -10,27 +10,28 @@
 #include "core/wire/gen/service.h"
 #include "lib/base/arena.h"
 
-struct grants {                       /* of one key; a zeroed one is valid and empty */
+struct grants {                       /* for one key; valid and empty when zeroed */
     bool claims_read, claims_changed; /* KEY_OP_KIND_CLAIM: the key is a job's id */
     struct job_row claims;
     bool lease_changed; /* KEY_OP_KIND_LEASE: the key is a placement's */
     struct lease_row lease;
     bool joined; /* KEY_OP_KIND_JOIN: the key is the bridge's name */
     struct bridge_row bridge;
-    struct bytes decision; /* KEY_OP_KIND_DECIDE: the row; empty: it stays */
+    struct bytes decision; /* KEY_OP_KIND_DECIDE: the new row; empty: unchanged */
 };
 
 #define GRANTS_ROWS 4u
 
-struct grant_row { /* to be written, with the key that was asked about */
+struct grant_row { /* a row to write under the requested key */
     enum table_id table;
     struct buf value; /* owned */
 };
 
-/* One of these four. What cannot be granted stays as it is. Returns what is wrong with the question; NULL: nothing. */
+/* Applies an operation of one of the four kinds above. A denied request changes nothing. Returns an error for a
+ * malformed request or an outdated lease, otherwise NULL. */
 const char *grants_take(struct grants *g, struct turn *t, const struct key_op *op,
                         struct arena *mem);
-uint32_t grants_changed(const struct grants *g); /* so many rows; of NULL none */
+uint32_t grants_changed(const struct grants *g); /* number of rows to write; 0 for NULL */
 uint32_t grants_rows(const struct grants *g, struct grant_row ret[GRANTS_ROWS]);
 
 #endif

@@ -11,10 +11,10 @@
 struct context;
 struct key_store;
 
-/* False: there is no majority. */
+/* Proposes the bridge's row. Returns false if no majority is alive. */
 bool joining_ask(struct key_store *store, struct context *c, struct turn *t, struct bytes name,
                  const struct bridge_row *row);
-/* Message claim_bridge, of another gateway. */
+/* Handles claim_bridge from another gateway. */
 void joining_receive(struct key_store *store, struct context *c, struct turn *t,
                      const struct incoming *in);
 

@@ -10,15 +10,15 @@
 #include "core/control/kv/renewals.h"
 #include "core/control/kv/sessions.h"
 
-struct key_store { /* a zeroed one is valid and empty */
+struct key_store { /* valid and empty when zeroed */
     struct control_keys keys;
     struct keyfeed keyfeed;
-    struct proposer keeper; /* what this peer decides about keys */
-    struct voting voting;   /* who decides with it */
-    struct acceptor holder; /* what it holds of what proposers decide */
+    struct proposer keeper;
+    struct voting voting; /* changes of the voter set */
+    struct acceptor holder;
     struct sessions sessions;
     struct renewals renewals;
-    struct forwardings handovers; /* requests that other peers answer */
+    struct forwardings handovers; /* requests forwarded to other hosts */
 };
 
 #endif

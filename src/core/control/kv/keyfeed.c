@@ -89,7 +89,7 @@ static struct told_session tell_session(struct key_store *store, struct context 
     return s;
 }
 
-/* The token of an instance on a host that is lost may count no longer although its row is there. */
+/* The token of an instance on a lost host may be invalid although its row still exists. */
 static struct told_access tell_access(const struct context *c, const struct turn *t,
                                       const struct keyfeed_name *n)
 {

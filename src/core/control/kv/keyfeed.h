@@ -16,23 +16,23 @@ struct keyfeed_name;
 
 TREE_HEAD(keyfeed_names, keyfeed_name);
 
-struct keyfeed { /* a zeroed one is valid and off */
+struct keyfeed { /* valid and off when zeroed */
     bool on, anew, whole;
-    bool promised;   /* somebody was told the next number */
-    uint64_t number; /* of the last that was told */
+    bool promised;   /* a client was given the next number, so that update must be sent */
+    uint64_t number; /* of the last update sent */
     struct keyfeed_names names;
 };
 
 void keyfeed_deinit(struct keyfeed *f);
-/* Everything is to be told, from the rows as they are. */
+/* Queues a full snapshot of the current rows. */
 void keyfeed_begin(struct key_store *store, struct turn *t);
 /* A key or its lock (table key), a session (table session, by its row's key) or a row of the rolebook has changed. */
 void keyfeed_touch(struct keyfeed *f, enum table_id table, struct bytes key);
 void keyfeed_tell(struct key_store *store, struct context *c, struct turn *t);
 bool keyfeed_is_due(const struct keyfeed *f);
 
-/* With which number HTTP is notified of what changes in this step, and it is told, of nothing if need be; 0: nobody is
- * told. */
+/* Returns the number of the next update to the HTTP server, and ensures that it is sent even if empty. Returns 0 if
+ * the feed is off. */
 uint64_t keys_fed(struct key_store *store);
 
 #endif

@@ -59,7 +59,7 @@ static struct key_view *find(const struct keyops *o, struct bytes key)
     return NULL;
 }
 
-/* Pointers to views are good until the next one is added. */
+/* Pointers to views are valid until the next view is added. */
 static struct key_view *view_of(struct keyops *o, struct bytes key)
 {
     struct key_view *v = find(o, key);
@@ -213,7 +213,7 @@ static void unlock(struct doing *d, struct key_view *v)
     set(d, v);
 }
 
-/* The session has ended: nobody gets the lock for as long as it said. */
+/* Releases the lock of an ended session. The lock stays unavailable for the session's lock delay. */
 static void end_lock(struct doing *d, struct key_view *v)
 {
     bool deletes = v->lock.deletes;
@@ -230,7 +230,7 @@ static void end_lock(struct doing *d, struct key_view *v)
     v->changed = true;
 }
 
-/* What only proposers write: the row tells whoever asked. Always into a copy, since what was before may come back. */
+/* Modifies a copy of the grants, since a failed transaction restores the previous view. */
 static void grant(struct doing *d, struct key_view *v)
 {
     struct grants *all = arena_alloc(d->o->mem, sizeof(*all));
@@ -246,7 +246,7 @@ static void grant(struct doing *d, struct key_view *v)
 
 /* ---- trees ---- */
 
-/* Brings all keys that begin so into the views. */
+/* Loads all keys with this prefix into the views. */
 static void view_tree(struct keyops *o, struct bytes prefix)
 {
     const struct state *state = o->turn->state;
@@ -278,7 +278,7 @@ static void delete_tree(struct doing *d)
     }
 }
 
-/* ---- all of them ---- */
+/* ---- transactions ---- */
 
 static void set_if(struct doing *d, struct key_view *v)
 {
@@ -291,7 +291,7 @@ static void set_if(struct doing *d, struct key_view *v)
 static void delete_if(struct doing *d, struct key_view *v)
 {
     if (!v->there)
-        return; /* as Consul has it */
+        return; /* succeeds, as in Consul */
     if (has_index(d, v))
         erase(v);
     else
@@ -374,7 +374,7 @@ static void do_one(struct doing *d)
         one_key(d, view_of(d->o, d->op->key));
 }
 
-struct kept { /* a view that one request may change, as it was */
+struct kept { /* for rolling back a failed transaction */
     const struct kept *next;
     uint32_t at;
     struct key_view view;
@@ -415,7 +415,7 @@ void keyops_apply(struct keyops *o, const struct key_op *ops, uint32_t n,
         o->views[before->at] = before->view;
 }
 
-/* ---- what is to be written ---- */
+/* ---- drafting the rows ---- */
 
 struct drafting {
     struct keyops *o;
@@ -423,7 +423,7 @@ struct drafting {
     uint32_t n;
 };
 
-/* An empty value: deleted. The stamp of the draft in *ret_stamp. */
+/* An empty value deletes the row. Returns the draft's timestamp in *ret_stamp. */
 static int draft(struct drafting *d, enum table_id table, struct bytes key, const struct buf *value,
                  uint64_t *ret_stamp)
 {
@@ -433,7 +433,7 @@ static int draft(struct drafting *d, enum table_id table, struct bytes key, cons
     int r = state_draft(d->o->turn->state, table, key, buf_bytes(value), &out);
 
     if (r == STATE_OLD && value->len == 0)
-        r = 0; /* there was nothing to be deleted: it came and went in between */
+        r = 0; /* nothing to delete: the transaction both created and deleted it */
     else if (r == 0) {
         struct bytes bytes = arena_bytes(d->o->mem, buf_bytes(&out));
 
@@ -482,7 +482,7 @@ static int draft_view(struct drafting *d, struct key_view *v)
 
 int keyops_draft(struct keyops *o, struct bytes **ret, uint32_t *ret_n)
 {
-    size_t most = 2 + GRANTS_ROWS; /* of each */
+    size_t most = 2 + GRANTS_ROWS; /* rows per view */
     struct drafting d = {.o = o,
                          .records = arena_array(o->mem, most * o->views_n, sizeof(*d.records))};
     int r = 0;

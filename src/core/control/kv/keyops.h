@@ -20,17 +20,17 @@ struct key_view { /* a key as it is after the operations so far */
     struct bytes key;
     bool there;
     struct key_row row;
-    uint64_t stamp; /* of the key's row; 0: there never was one */
-    bool has_lock;  /* there is a row, whether anybody has the lock or not */
+    uint64_t stamp; /* HLC timestamp of the key's row; 0: no row */
+    bool has_lock;  /* a lock row exists, whether or not a session holds it */
     struct lock_row lock;
     uint64_t lock_stamp;
     bool changed, lock_changed;  /* to be written */
     const struct grants *grants; /* in mem; NULL: none */
 };
 
-struct key_result { /* of one operation: a key as it was left */
+struct key_result { /* a key that an operation returns */
     uint32_t view;
-    bool value; /* shown with it */
+    bool value; /* include the key's value */
 };
 
 struct keyops {
@@ -42,30 +42,31 @@ struct keyops {
     uint32_t views_n, views_cap;
 };
 
-#define KEYOPS_VALUES_MAX 655360u /* bytes of all values in one answer */
+#define KEYOPS_VALUES_MAX 655360u /* bytes of all values in one response */
 
 struct keyops_outcome { /* in mem */
     struct key_result *results;
     uint32_t results_n, results_cap;
-    size_t values; /* bytes of those shown */
+    size_t values; /* bytes of the returned values */
     struct key_error errors[CHANGE_KEYS_OPS_MAX_ITEMS];
-    uint32_t errors_n; /* 0: all of it is done */
+    uint32_t errors_n; /* 0: all operations succeeded */
 };
 
-/* The operations after those that were done before with the same `o`. When one of them cannot be done, none is. */
+/* Applies a transaction on top of the earlier ones in `o`. If one operation fails, none takes effect. */
 void keyops_apply(struct keyops *o, const struct key_op *ops, uint32_t n,
                   struct keyops_outcome *ret);
-/* Whether one of them touches what those before have changed. */
+/* Whether any of `ops` touches a key that an earlier transaction in `o` has changed. */
 bool keyops_touches(const struct keyops *o, const struct key_op *ops, uint32_t n);
 
-/* The rows to be written, as drafts (state.h), in mem; the views have their stamps then. 0, or as state_draft(). */
+/* Returns the rows to write as drafts (state.h), allocated in o->mem, and updates the views' timestamps. Returns 0,
+ * or an error of state_draft(). */
 int keyops_draft(struct keyops *o, struct bytes **ret, uint32_t *ret_n);
 
-/* Whether that is its index, in either form. */
+/* Whether the key exists and has this index, in either form. */
 bool key_view_has_index(const struct key_view *v, uint64_t index);
-/* A key as it is told. */
+/* Converts a view to the form that clients receive. */
 struct key_info key_view_info(const struct key_view *v, bool value);
-/* As the rows are that are held here. */
+/* Reads a key and its lock from this host's rows. */
 struct key_view key_view_read(struct turn *t, struct bytes key, struct arena *mem);
 
 #endif

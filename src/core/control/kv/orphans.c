@@ -26,7 +26,7 @@ static bool all_know_of_it(const struct context *c)
     return members_feature(c->catalog.members) >= SESSIONS_MOVE_FROM;
 }
 
-/* ---- what clients ask ---- */
+/* ---- client requests ---- */
 
 static void refuse(struct turn *t, const struct incoming *in, bool forwarded, enum fail_code code,
                    const char *text)
@@ -66,9 +66,9 @@ bool orphans_take(struct key_store *store, struct context *c, struct turn *t,
     return false;
 }
 
-/* ---- what time brings ---- */
+/* ---- expiry ---- */
 
-/* When this peer ends it. */
+/* When this host must end the session, or KITH_NEVER. */
 static kith_time end_of(const struct context *c, const struct turn *t,
                         const struct session_place *p)
 {
@@ -81,10 +81,11 @@ static kith_time end_of(const struct context *c, const struct turn *t,
     return kith_time_min(p->end_us, t->now_us + p->ttl_ms * KITH_MS);
 }
 
-/* Its own row is not needed any more: another one's counts, or the session has ended and nobody has another. */
+/* Whether this host's row can be deleted: another host's row wins, or the session has ended and has no other row. */
 static bool is_done(const struct session_group *g, kith_time now_us)
 {
-    /* The voters' confirmations of a recent renewal hang on the row (renewals.h). Its TTL removes it. */
+    /* The voters' confirmations of a recent renewal are attached to the row (renewals.h). It is removed when its TTL
+     * expires. */
     if (!g->own->ended && g->counts->expired && g->own->confirmed_us &&
         now_us < g->own->confirmed_us + g->own->ttl_ms * KITH_MS)
         return false;

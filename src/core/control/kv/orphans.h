@@ -21,16 +21,16 @@
 struct context;
 struct key_store;
 
-/* Whether those members that do not live, as seen here, could be more than half of the voters. */
+/* Whether the voters that this host considers down could form a majority. */
 bool orphans_others_may_decide(const struct context *c);
 
-/* A client asks for a session whose peer is away. True: it is this peer's now, and *row says so; else the request was
- * handed on, or refused. */
+/* Handles a request for a session whose host is down. Returns true if this host has taken the session over, with
+ * *row updated. Otherwise the request was forwarded or refused. */
 bool orphans_take(struct key_store *store, struct context *c, struct turn *t,
                   const struct incoming *in, bool forwarded, const struct ulid *id,
                   struct session_row *row);
 
-/* Ends those whose time has come, and clears up. Returns when to come again. */
+/* Ends the orphaned sessions that are due, and deletes obsolete rows. Returns when to call again. */
 kith_time orphans_settle(struct key_store *store, struct context *c, struct turn *t);
 
 #endif

@@ -14,7 +14,7 @@ struct renewal {
     uint64_t route, correlation; /* of the request */
     bool forwarded;
     uint64_t set;        /* stamp of the voter set that is asked */
-    struct ulid *voters; /* owned: those that have confirmed */
+    struct ulid *voters; /* owned: the voters that have confirmed */
     uint32_t voters_n;
     kith_time ask_us, until_us;
 };
@@ -59,8 +59,8 @@ static void merge_session(struct key_store *store, struct turn *t, struct bytes 
     arena_deinit(&mem);
 }
 
-/* Confirms that this host may renew the session, unless this voter knows better. A voter that holds a proposed voter
- * set abstains, because that set may already decide. */
+/* Confirms that `node` may renew the session, unless this voter's rows show that it has ended or moved. A voter that
+ * has accepted a proposed voter set abstains, because that set may already be in effect. */
 static bool confirm(struct key_store *store, struct context *c, struct turn *t,
                     const struct ulid *session, const struct ulid *node, uint64_t set)
 {
@@ -105,7 +105,8 @@ static bool carries(const struct keys_ask *ask, const struct row *row)
     return false;
 }
 
-/* An end that the request does not carry is unknown to the other voters, which could still confirm a live row. */
+/* If the request lacks the row that ends the session, other voters may not know of the end, and could still confirm
+ * a renewal. */
 static bool may_be_in_use(struct key_store *store, struct context *c, struct turn *t,
                           const struct keys_ask *ask, const struct ulid *session)
 {
@@ -232,7 +233,7 @@ static void ask(struct key_store *store, struct context *c, struct turn *t, stru
     one->ask_us = t->now_us + RENEWALS_RETRY;
     struct session_place *own = own_place(store, c, &one->session);
 
-    if (own) /* also if this host is no voter: it keeps its row for as long (orphans.c) */
+    if (own) /* even on a non-voter, which must keep its row just as long (orphans.c) */
         own->confirmed_us = t->now_us;
     if (confirm(store, c, t, &one->session, &c->self, one->set))
         count(one, &c->self);
@@ -257,7 +258,7 @@ static void ask(struct key_store *store, struct context *c, struct turn *t, stru
     buf_deinit(&payload);
 }
 
-/* Confirmations by different sets do not add up, and late answers are recognized by their number. */
+/* Confirmations by different voter sets do not add up. A new number makes late responses recognizable. */
 static void restart(struct renewals *r, const struct context *c, struct renewal *one)
 {
     one->number = ++r->last;
@@ -266,7 +267,7 @@ static void restart(struct renewals *r, const struct context *c, struct renewal 
     one->ask_us = 0;
 }
 
-/* True: the request has been answered. */
+/* Returns true once the request has been answered. */
 static bool advance(struct key_store *store, struct context *c, struct turn *t, struct renewal *one)
 {
     struct envelope envelope = {.correlation = one->correlation};

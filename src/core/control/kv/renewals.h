@@ -27,22 +27,24 @@ struct context;
 struct key_store;
 struct renewal;
 
-struct renewals {          /* a zeroed one is valid and empty */
+struct renewals {          /* valid and empty when zeroed */
     struct renewal *items; /* owned */
     uint32_t count, cap;
-    uint64_t last; /* correlation */
+    uint64_t last; /* the last correlation number used */
     bool started;
-    uint64_t set;     /* stamp of the voter set, */
-    kith_time set_us; /* and since when this daemon has known it */
+    uint64_t set;     /* stamp of the voter set */
+    kith_time set_us; /* since when this daemon has known that set */
 };
 
 void renewals_deinit(struct renewals *r);
+/* Whether renewals need the voters' confirmation, which requires that all members support it. */
 bool renewals_are_confirmed(const struct context *c);
 
-/* This host has renewed a session of its own. The request is answered when the voters have confirmed it, or fails. */
+/* Call after this host has renewed one of its sessions. The request is answered when the voters have confirmed the
+ * renewal, or fails. */
 void renewals_begin(struct key_store *store, struct context *c, struct turn *t,
                     const struct incoming *in, bool forwarded, const struct ulid *session);
-/* No earlier voter set can have released the locks of this session of its own. */
+/* Records that no earlier voter set can have released the locks of this local session. */
 void renewals_prove(struct key_store *store, const struct context *c, const struct ulid *session);
 /* Messages confirm_renewal and renewal_confirmed. */
 void renewals_receive_question(struct key_store *store, struct context *c, struct turn *t,
@@ -51,7 +53,8 @@ void renewals_receive_answer(struct key_store *store, struct context *c, const s
 /* Returns when to call it again. */
 kith_time renewals_settle(struct key_store *store, struct context *c, struct turn *t);
 
-/* A voter's part in a release: stores ask->records and fills in ret->kept, in mem. */
+/* A voter's part in a lock release: stores ask->records, and lists in ret->kept the sessions whose locks must not be
+ * released yet. Allocates in mem. */
 void renewals_check_ending(struct key_store *store, struct context *c, struct turn *t,
                            const struct keys_ask *ask, struct keys_told *ret, struct arena *mem);
 

@@ -12,7 +12,7 @@ static int compare(const void *id, const void *info)
     return ulid_compare(id, &((const struct session_info *)info)->id);
 }
 
-/* In order of ids. Texts lie in mem. */
+/* Sorted by id. Strings are allocated in mem. */
 static void list_sessions(struct key_store *store, struct context *c, struct turn *t,
                           struct session_info *items, struct session_list *ret, struct arena *mem)
 {

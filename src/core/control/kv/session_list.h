@@ -1,6 +1,6 @@
 #ifndef KITH_CONTROL_SESSION_LIST_H
 #define KITH_CONTROL_SESSION_LIST_H
-/* Which sessions there are, and which keys they have locked: message get_sessions. */
+/* Handles get_sessions: lists the live sessions and the keys that they have locked. */
 #include "core/state/turn.h"
 
 struct context;

@@ -1,9 +1,10 @@
 #ifndef KITH_CONTROL_SESSION_PLACES_H
 #define KITH_CONTROL_SESSION_PLACES_H
 /*
- * An index of the rows of table session, by session. Most sessions have one row, on the host where they were opened.
- * While that host is down, another may take the session over (orphans.h) with its own row. Of several rows, the one
- * with the most moves wins, then the one with the larger node id.
+ * An index of the rows of table session, by session. A "place" is one host's row for a session; the tree owns the
+ * places. Most sessions have one row, on the host where they were opened. While that host is down, another may take the
+ * session over (orphans.h) with its own row. Of several rows, the one with the most moves wins, then the one with the
+ * larger node id.
  */
 #include "core/state/turn.h"
 #include "lib/base/tree.h"
@@ -18,8 +19,7 @@ struct session_place {
     bool ended, expired, unwatched;
     uint64_t proven_set;    /* renewals.h: no voter set before this one has released its locks */
     kith_time confirmed_us; /* renewals.h: when this voter last confirmed a renewal; 0: never */
-    kith_time
-        end_us; /* orphans.h: it ends then, unless it is renewed; KITH_NEVER: not by this peer */
+    kith_time end_us; /* when this host ends the orphaned session (orphans.h), or KITH_NEVER */
 };
 
 static inline int session_place_compare(const struct session_place *a,
@@ -37,21 +37,21 @@ void session_places_deinit(struct session_places *all);
 /* A row of table session has changed. */
 void session_places_row(struct session_places *all, const struct row *row);
 
-/* Those of one session. */
+/* The entries of one session. */
 struct session_group {
     struct session_place *first;
-    struct session_place *counts; /* NULL: there is none */
-    struct session_place *own;    /* `self`'s; NULL: it has none */
+    struct session_place *counts; /* the row in effect; NULL: the session is unknown */
+    struct session_place *own;    /* the row of `self`, or NULL */
     uint32_t n;
-    struct session_place *next; /* first of the next session; NULL at the end */
+    struct session_place *next; /* first entry of the next session; NULL at the end */
 };
 
 struct session_group session_places_find(const struct session_places *all, const struct ulid *id,
                                          const struct ulid *self);
-/* From its first place on. */
+/* `first` must be the first entry of its session. */
 struct session_group session_places_group(struct session_place *first, const struct ulid *self);
-/* The row that counts is an unconfirmed takeover, and nothing here shows that the session was alive at that time: the
- * row that it replaces is gone, or has ended. A host can take over from an outdated row. */
+/* Whether the winning row is an unconfirmed takeover with no evidence that the session was alive at the time: the
+ * replaced row is gone, or has ended. This happens when a host takes over from an outdated row. */
 bool session_takeover_is_void(const struct session_group *g);
 
 #endif

@@ -17,7 +17,7 @@ void sessions_deinit(struct sessions *s)
     session_places_deinit(&s->places);
 }
 
-/* ---- what there is ---- */
+/* ---- lookup ---- */
 
 static struct buf key_of(const struct ulid *node, const struct ulid *id)
 {
@@ -27,7 +27,7 @@ static struct buf key_of(const struct ulid *node, const struct ulid *id)
     return key;
 }
 
-/* One that was written in this very step is not among the places yet. */
+/* A row written in this turn is not in the index yet. */
 static const struct row *find_new(struct turn *t, const struct ulid *id)
 {
     struct row row = {0};
@@ -79,12 +79,12 @@ bool sessions_valid(struct key_store *store, struct context *c, struct turn *t,
     bool valid =
         sessions_read(store, c, t, id, ret_node, ret, &mem) && session_lives(c, ret_node, ret);
 
-    ret->name = (struct bytes){0}; /* it goes with mem */
+    ret->name = (struct bytes){0}; /* would dangle once mem is freed */
     arena_deinit(&mem);
     return valid;
 }
 
-/* ---- own ones ---- */
+/* ---- sessions that this host owns ---- */
 
 static struct session_due *find_own(struct sessions *s, const struct ulid *id)
 {
@@ -126,8 +126,8 @@ static bool is_own(const struct context *c, struct bytes key)
     return memcmp(key.data, c->self.b, sizeof(c->self.b)) == 0;
 }
 
-/* A session must not return to life when the row that ended it goes before the others: its host was forgotten, or did
- * not know of them. So every host that sees this writes an ending row of its own. */
+/* A session must not revive when the row that ended it is deleted before its other rows. That happens if the row's
+ * host was forgotten, or did not know of them. So every host that sees this writes an ending row of its own. */
 static void keep_ended(struct key_store *store, struct context *c, struct turn *t,
                        const struct session_place *was)
 {
@@ -219,7 +219,7 @@ void sessions_drop(struct key_store *store, struct context *c, struct turn *t,
     buf_deinit(&key);
 }
 
-/* As long as a peer that is away has a row of it, this one's says that it has ended. */
+/* While another host has a row for the session, this host's row is marked as ended instead of being deleted. */
 static void end(struct key_store *store, struct context *c, struct turn *t, const struct ulid *id)
 {
     struct session_group g = session_places_find(&store->sessions.places, id, &c->self);
@@ -241,7 +241,7 @@ static void end(struct key_store *store, struct context *c, struct turn *t, cons
     arena_deinit(&mem);
 }
 
-/* What others took for ended is not to come back. */
+/* Never revive a session that other hosts consider ended. */
 static void end_watched(struct key_store *store, struct context *c, struct turn *t)
 {
     struct session_row value;
@@ -361,14 +361,13 @@ void sessions_open(struct key_store *store, struct context *c, struct turn *t,
     arena_deinit(&mem);
 }
 
-/* Fails a request of a client, or of the peer that handed it on. */
 static void fail(struct turn *t, const struct incoming *in, bool forwarded, enum fail_code code,
                  const char *text)
 {
     proposer_fail_one(t, in->route, in->envelope->correlation, forwarded, code, text);
 }
 
-/* The session that is asked about, when this peer answers for it; else it is handed on, or refused. */
+/* Returns true with the session's row if this host is responsible for it. Otherwise forwards or refuses the request. */
 static bool find_here(struct key_store *store, struct context *c, struct turn *t,
                       const struct incoming *in, bool forwarded, const struct ulid *id,
                       struct session_row *ret, struct arena *mem)
@@ -400,7 +399,7 @@ void sessions_renew(struct key_store *store, struct context *c, struct turn *t,
     if (renew_session_decode(&request, in->payload, &mem, &err)) {
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
     } else if (!find_here(store, c, t, in, forwarded, &request.id, &row, &mem)) {
-        ; /* and whoever asked is told */
+        ; /* already forwarded or refused */
     } else if (orphans_others_may_decide(c)) {
         fail(
             t, in, forwarded, FAIL_CODE_NO_MAJORITY,

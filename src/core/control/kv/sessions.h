@@ -14,38 +14,37 @@
 #include "core/control/kv/session_places.h"
 #include "core/state/turn.h"
 
-#define SESSIONS_MAX 4096u
-#define SESSION_TTL_MIN_MS                                                                         \
-    1000u /* Consul's 10 s would be too long to wait for in a small cluster */
-#define SESSION_TTL_MAX_MS   86400000u /* a day, as Consul */
-#define SESSION_DELAY_MAX_MS 60000u    /* a minute, as Consul */
-/* A lock whose session's row has not come yet is let be for so long. */
+#define SESSIONS_MAX         4096u
+#define SESSION_TTL_MIN_MS   1000u /* Consul's minimum of 10 s is too slow for a small cluster */
+#define SESSION_TTL_MAX_MS   86400000u /* a day, as in Consul */
+#define SESSION_DELAY_MAX_MS 60000u    /* a minute, as in Consul */
+/* A lock whose session's row has not arrived is kept this long. */
 #define SESSION_UNKNOWN (10 * KITH_SEC)
 
 struct context;
 struct key_store;
 struct row;
 
-struct session_due { /* an own one */
+struct session_due { /* the expiry of a session that this host owns */
     struct ulid id;
     kith_time at_us; /* KITH_NEVER: without a TTL */
 };
 
-struct sessions {            /* a zeroed one is valid and empty */
+struct sessions {            /* valid and empty when zeroed */
     struct session_due *own; /* owned */
     uint32_t own_n, own_cap;
     struct session_places places;
-    bool look;            /* rows or members have changed: orphans.h */
-    kith_time orphans_us; /* when the next of these ends */
+    bool look;            /* rows or members have changed, so orphans.h must rescan */
+    kith_time orphans_us; /* when the next orphaned session expires */
 };
 
 void sessions_deinit(struct sessions *s);
-/* Those of the last run go on. */
+/* Resumes the stored sessions after a daemon start. */
 void sessions_start(struct key_store *store, struct context *c, struct turn *t);
 /* A row of table session has changed. */
 void sessions_row(struct key_store *store, struct context *c, struct turn *t,
                   const struct row *row);
-/* Ends those whose TTL has passed, and all when this peer is considered dead. */
+/* Ends this host's expired sessions, and its watched sessions if it is considered dead. Returns when to call again. */
 kith_time sessions_settle(struct key_store *store, struct context *c, struct turn *t);
 
 /* Requests of clients: open_session, renew_session, end_session. */
@@ -56,17 +55,17 @@ void sessions_renew(struct key_store *store, struct context *c, struct turn *t,
 void sessions_end(struct key_store *store, struct context *c, struct turn *t,
                   const struct incoming *in, bool forwarded);
 
-/* The session's row that counts; NULL: it is not known here. */
+/* Returns the session's winning row, or NULL if the session is unknown here. */
 const struct row *sessions_find(struct key_store *store, struct context *c, struct turn *t,
                                 const struct ulid *id);
-/* What that says; its name in mem. False: it is not known. */
+/* Decodes the winning row, using mem. Returns false if the session is unknown. */
 bool sessions_read(struct key_store *store, struct context *c, struct turn *t,
                    const struct ulid *id, struct ulid *ret_node, struct session_row *ret,
                    struct arena *mem);
-/* It is there, has not ended, and its node lives, is restarting, or does not matter. */
+/* Whether the session is known and session_is_alive(). *ret has no name. */
 bool sessions_valid(struct key_store *store, struct context *c, struct turn *t,
                     const struct ulid *id, struct ulid *ret_node, struct session_row *ret);
-/* Of one whose row is there. */
+/* Whether the session has not ended, and is `unwatched` or its node is alive or restarting. */
 bool session_lives(const struct context *c, const struct ulid *node, const struct session_row *row);
 
 /* Answers a request with the session. */
@@ -74,9 +73,9 @@ void sessions_tell(struct key_store *store, struct context *c, struct turn *t,
                    const struct incoming *in, bool forwarded, const struct ulid *id,
                    const struct session_row *row);
 
-/* -- for orphans.h: this peer's own row of it -- */
+/* ---- this host's own row of a session, for orphans.h ---- */
 
-/* As state_put(). Its TTL begins, or it has ended. */
+/* Writes the row, and restarts the TTL unless the session has ended. Returns the result of state_put(). */
 int sessions_write(struct key_store *store, struct context *c, struct turn *t,
                    const struct ulid *id, const struct session_row *row);
 void sessions_drop(struct key_store *store, struct context *c, struct turn *t,

@@ -8,7 +8,7 @@
 
 #include <string.h>
 
-/* What all three clusters call the vote on a realm of these two. */
+/* Derives the vote's id from the realm's name and its two clusters, so both get the same id. */
 static struct ulid vote_of(const struct turn *t, struct bytes realm, const struct ulid *other)
 {
     const struct ulid *self = &t->post->cluster;
@@ -49,7 +49,8 @@ static bool may_have(const struct lease_known *is, const struct turn *t, const s
                                                       : epoch > is->row.fence && is_free(is, t));
 }
 
-/* It is so when the row says so: more than half of the voters have to agree. */
+/* Proposes the lease. The grant takes effect only when a majority of the voters has accepted it and the row shows
+ * it. */
 static void give(struct bridges *b, struct context *c, struct turn *t, const struct ulid *vote,
                  const struct ulid *cluster, const struct bridge_vote *asks)
 {
@@ -90,7 +91,7 @@ static void pass_on(struct context *c, struct turn *t, const struct ulid *to,
     buf_deinit(&out);
 }
 
-/* By this member, or one that is connected there. */
+/* Sends the request over this member's link, or relays it through a member that has one. */
 static void ask(struct bridges *b, struct context *c, struct turn *t, struct bytes bridge,
                 const struct bridge_vote *asks)
 {
@@ -204,15 +205,15 @@ void ballot_passed(struct bridges *b, struct context *c, struct turn *t, struct 
     arena_deinit(&mem);
 }
 
-/* ---- who is to be active ---- */
+/* ---- election ---- */
 
-struct poll { /* what one settling is about */
+struct poll { /* the arguments of one ballot_settle() */
     struct ballots *v;
     struct bridges *b;
     struct context *c;
     struct turn *t;
     struct realm *of;
-    struct ulid vote, other; /* the other cluster */
+    struct ulid vote, other; /* ids of the vote and of the realm's other cluster */
 };
 
 static struct bridge_vote question(const struct poll *p, uint64_t epoch)
@@ -221,7 +222,7 @@ static struct bridge_vote question(const struct poll *p, uint64_t epoch)
         .vote = p->vote, .epoch = epoch, .node = p->c->self, .asked_us = p->v->round_us};
 }
 
-/* Own votes that others gave, and this cluster's. True: it is time to ask again. */
+/* Returns whether the requests must be sent now, and records the send. Starts a new round every BALLOT_RENEW. */
 static bool is_due(const struct poll *p)
 {
     struct ballots *v = p->v;
@@ -244,7 +245,7 @@ static void note_own(const struct poll *p, const struct bridge_vote *asks)
     }
 }
 
-/* Two of three have it for so long. */
+/* Until when this cluster holds two of the three votes; 0 if it never got two. */
 static kith_time until(const struct ballots *v)
 {
     kith_time a = v->of[0].given_us, b = v->of[1].given_us, c = v->of[2].given_us;
@@ -254,7 +255,7 @@ static kith_time until(const struct ballots *v)
     return second ? second + BALLOT_TERM : 0;
 }
 
-/* Nothing depends on votes before the others have said that they can. */
+/* Probes both other clusters, and arms the realm when both have responded recently. */
 static kith_time arm(const struct poll *p)
 {
     struct bridge_vote asks = question(p, p->of->row.epoch);
@@ -292,7 +293,7 @@ static void note_lapse(const struct poll *p)
     p->of->row.lapsed = lapsed;
 }
 
-/* Active: it stays so by the votes. */
+/* In the active cluster: renews the votes, and marks the realm as lapsed without a majority. */
 static kith_time hold(const struct poll *p, bool handed)
 {
     struct realm_row *r = &p->of->row;
@@ -301,7 +302,7 @@ static kith_time hold(const struct poll *p, bool handed)
     if (!v->until_us)
         v->until_us = p->t->boot_us + (r->waits ? 0 : BALLOT_TAKES);
     if (v->highest >= r->epoch && p->t->boot_us < v->until_us && !r->yields && !r->waits)
-        r->epoch = v->highest + 1; /* somebody stood, and did not win */
+        r->epoch = v->highest + 1; /* overtake the epoch of a candidate that lost */
     bool due = is_due(p);
     struct bridge_vote asks = question(p, r->epoch);
     const struct lease_known *own = given(p->c, &p->vote);
@@ -322,7 +323,8 @@ static kith_time hold(const struct poll *p, bool handed)
     return p->t->now_us + (left_us > 0 ? kith_time_min(left_us, BALLOT_AGAIN) : BALLOT_AGAIN);
 }
 
-/* Its own vote is free again: whoever had it is gone, or has nobody's. */
+/* In the standby: becomes a candidate once the lease of its own vote has expired, which means that the holder is
+ * down or partitioned. */
 static kith_time stand(const struct poll *p)
 {
     const struct lease_known *own = given(p->c, &p->vote);
@@ -330,7 +332,7 @@ static kith_time stand(const struct poll *p)
     struct ballots *v = p->v;
 
     if (own && ulid_equal(&own->row.node, &p->t->post->cluster) && r->epoch > own->row.fence) {
-        /* It handed over: what it has is the other one's. */
+        /* After a planned handover, transfer this cluster's vote to the new active cluster. */
         give(p->b, p->c, p->t, &p->vote, &p->other,
              &(struct bridge_vote){.epoch = r->epoch, .asked_us = p->t->boot_us});
         return p->t->now_us + BALLOT_AGAIN;
@@ -352,7 +354,7 @@ static kith_time stand(const struct poll *p)
     return p->t->now_us + BALLOT_AGAIN;
 }
 
-/* With its own vote, and the third cluster's before, it has won. */
+/* A candidate wins with the third cluster's vote and its own, for the same round and epoch. */
 static bool has_won(const struct poll *p)
 {
     const struct lease_known *own = given(p->c, &p->vote);

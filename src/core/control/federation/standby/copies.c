@@ -13,7 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* In the order in which they are written: what a service needs before the service. */
+/* In write order: a service's row comes after the rows that it depends on. */
 static const enum table_id tables[] = {TABLE_ID_KEY,     TABLE_ID_ROLE,  TABLE_ID_SPEC,
                                        TABLE_ID_VERSION, TABLE_ID_COUNT, TABLE_ID_NAME,
                                        TABLE_ID_SERVICE};
@@ -34,7 +34,7 @@ void copies_deinit(struct copies *s)
     *s = (struct copies){0};
 }
 
-/* ---- what there is ---- */
+/* ---- collecting the local rows ---- */
 
 uint64_t copied_name(enum table_id table, struct bytes key)
 {
@@ -92,7 +92,7 @@ static int by_name(const void *a, const void *b)
     return (x->name > y->name) - (x->name < y->name);
 }
 
-/* A key that two prefixes have stands there once. */
+/* A key that matches two prefixes was added twice. */
 static void settle(struct copies *s)
 {
     uint32_t n = 0;
@@ -110,17 +110,18 @@ static void settle(struct copies *s)
     s->count = n;
 }
 
-/* One look at a realm. */
+/* One pass over the rows of a realm. */
 struct survey {
     struct copies *copies;
     const struct context *context;
     const struct turn *turn;
     const struct bridge *with;
     struct residency_row rules;
-    bool tells; /* the audit log, of what is kept */
+    bool tells; /* record withheld items in the audit log */
 };
 
-/* Whether it may go: `rule` is the one that keeps it. */
+/* Returns whether the item may be replicated, and otherwise records it as withheld. `rule` is the residency rule
+ * that forbids replication, or empty. */
 static bool goes(const struct survey *v, const char *kind, struct bytes name, struct bytes rule)
 {
     if (!rule.len)
@@ -161,7 +162,7 @@ static void survey(struct survey *v, const struct realm_row *of)
         if (realm_has_role(of, row.key))
             add(v->copies, &row);
     }
-    for (uint32_t i = 0; i < of->queues_n; i++) /* these go another way: replication.h */
+    for (uint32_t i = 0; i < of->queues_n; i++) /* queues are replicated by replication.h */
         (void)goes(v, "queue", of->queues[i],
                    may_leave_messages_rule(of->queues[i], v->with, &v->rules));
     arena_deinit(&mem);
@@ -186,7 +187,7 @@ void copies_tell_kept(const struct context *c, const struct turn *t, const struc
     copies_deinit(&unused);
 }
 
-/* ---- what is told ---- */
+/* ---- sending ---- */
 
 static int by_table(const void *a, const void *b)
 {
@@ -196,7 +197,7 @@ static int by_table(const void *a, const void *b)
     return i == k ? by_name(*x, *y) : i < k ? -1 : 1;
 }
 
-/* As many as there is room for, but one at least. */
+/* Adds as many rows as fit into the message, but at least one. */
 static void write_items(struct bridge_copy_told *ret, const struct copied **list, uint32_t n,
                         struct arena *mem)
 {
@@ -237,7 +238,7 @@ static uint32_t end_of(const struct copies *s, unsigned part)
     return part + 1 < COPIES_PARTS ? first_from(s, (uint64_t)(part + 1) << 56) : s->count;
 }
 
-/* These parts of it, all of each; as many as there is room for. */
+/* Lists the ids and hashes of all rows in the parts that differ, for as many whole parts as fit. */
 static void write_parts(const struct copies *s, const bool *differs, struct bridge_copy_told *ret,
                         struct arena *mem)
 {
@@ -307,7 +308,7 @@ bool copies_news(const struct copies *before, const struct copies *now,
     return n || gone;
 }
 
-/* ---- what is taken ---- */
+/* ---- receiving ---- */
 
 static bool is_of_service(const struct context *c, const struct realm *of, const struct ulid *id)
 {
@@ -316,7 +317,7 @@ static bool is_of_service(const struct context *c, const struct realm *of, const
     return !s || !s->known || realm_has(&of->row, s->row.name);
 }
 
-/* Whatever the other cluster sends, it is about nothing but the realm. */
+/* The other cluster must not be able to write rows outside the realm. */
 static bool belongs(const struct context *c, const struct realm *of, const struct copy_item *item,
                     struct arena *mem)
 {
@@ -346,7 +347,7 @@ static bool belongs(const struct context *c, const struct realm *of, const struc
            realm_has(&of->row, service.name);
 }
 
-/* Somebody wrote it here when the other side could not hear of it any more. */
+/* Whether the local row differs and was written after as_of_ms, too late to reach the other cluster. */
 static bool is_unheard(const struct turn *t, const struct realm *of, enum table_id table,
                        struct bytes key, struct bytes value)
 {
@@ -360,12 +361,12 @@ static bool is_unheard(const struct turn *t, const struct realm *of, enum table_
 static void write(struct context *c, struct turn *t, const struct realm *of, enum table_id table,
                   struct bytes key, struct bytes value)
 {
-    /* It was withdrawn, or removed here, and is copied once more. */
+    /* A spec that was deleted here and is copied again needs a higher major version. */
     uint64_t major = table == TABLE_ID_SPEC && state_is_deleted(t->state, table, key)
                          ? state_major(t->state, table, key) + 1
                          : 0;
 
-    if (table == TABLE_ID_ROLE) /* its major counts its removals */
+    if (table == TABLE_ID_ROLE) /* a role's major version counts its removals */
         major = state_major(t->state, table, key) + !value.len;
     if (is_unheard(t, of, table, key, value))
         (void)context_replace(c, t, table, key, value);
@@ -390,7 +391,7 @@ static bool is_listed(const uint64_t *names, uint32_t n, uint64_t name)
     return low < n && names[low] == name;
 }
 
-/* Of the parts that were told whole, what is not in them is no more. */
+/* The message lists its parts completely, so a local row of these parts that is not listed was deleted. */
 static void drop_others(const struct copies *s, struct context *c, struct turn *t,
                         const struct realm *of, const struct bridge_copy_told *told,
                         struct arena *mem)

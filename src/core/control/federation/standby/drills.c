@@ -38,7 +38,8 @@ void drills_drop_keys(struct context *c, struct turn *t, const struct realm *of)
     arena_deinit(&mem);
 }
 
-/* How many services it has; `ends`: these go. *ret_well: all have all that they are to have. */
+/* Returns the number of the drill's services, and removes them if `ends`. *ret_healthy: each has its desired number
+ * of healthy instances. */
 static uint32_t look(struct context *c, struct turn *t, const struct realm *of, bool ends,
                      bool *ret_well)
 {

@@ -35,11 +35,11 @@ static bool find(struct turn *t, const struct incoming *in, struct bytes name, s
     return false;
 }
 
-/* ---- which there are ---- */
+/* ---- creating and removing ---- */
 
 typedef bool matcher(const struct bytes *patterns, uint32_t n, struct bytes text);
 
-/* The first of these that one of the others has in it, or the other way round; len 0: none. */
+/* Returns the first entry of one list that the other list matches; empty if there is none. */
 static struct bytes common(matcher *match, const struct bytes *a, uint32_t a_n,
                            const struct bytes *b, uint32_t b_n)
 {
@@ -54,7 +54,7 @@ static struct bytes common(matcher *match, const struct bytes *a, uint32_t a_n,
     return (struct bytes){0};
 }
 
-/* What is meant twice would have two active clusters. */
+/* Realms must not overlap: an item in two realms could be active in two clusters. Returns an error message, or NULL. */
 static const char *overlap(const struct turn *t, const struct put_realm *request, struct arena *mem)
 {
     struct row row = {0};
@@ -94,7 +94,7 @@ static bool is_for_copies(struct bytes roles)
     return !access_check_role_name(name) && !bytes_equal_str(name, ROLEBOOK_ANONYMOUS);
 }
 
-/* NULL: it can be. */
+/* Returns an error message, or NULL if the request is valid. */
 static const char *refusal(const struct context *c, const struct turn *t,
                            const struct put_realm *request, struct arena *mem)
 {
@@ -139,7 +139,8 @@ static const char *refusal(const struct context *c, const struct turn *t,
     return overlap(t, request, mem);
 }
 
-/* What its services have been given beyond the clock: there was such a realm before. */
+/* How far the fencing numbers of the realm's services are ahead of the clock, as a result of takeovers in an earlier
+ * realm. */
 static uint64_t fence_of(const struct context *c, const struct turn *t,
                          const struct put_realm *request)
 {
@@ -182,7 +183,7 @@ void realm_put(struct context *c, struct turn *t, const struct incoming *in)
         finish(c, t, in, &of,
                "this cluster becomes the standby as soon as the other cluster defines the realm");
     } else {
-        if (!there) /* later than any that there was */
+        if (!there) /* the clock gives a higher epoch than any earlier realm had */
             of = (struct realm){.name = request.name,
                                 .row = {.bridge = request.bridge,
                                         .active = true,
@@ -206,7 +207,7 @@ void realm_put(struct context *c, struct turn *t, const struct incoming *in)
     arena_deinit(&mem);
 }
 
-/* Without the row they would run. */
+/* Marks the replicated services as stopped. Otherwise they would start when the realm's row is deleted. */
 static void stop_copies(struct context *c, struct turn *t, const struct realm *of,
                         struct arena *mem)
 {
@@ -249,7 +250,7 @@ void realm_drop(struct context *c, struct turn *t, const struct incoming *in)
         if (!here)
             stop_copies(c, t, &of, &mem);
         done_encode(&out, &says);
-        /* Before whatever a gateway, which has not heard of it, writes in this moment. */
+        /* The higher major version wins over a concurrent write by a gateway. */
         if (context_delete(c, t, TABLE_ID_REALM, of.name,
                            state_major(t->state, TABLE_ID_REALM, of.name) + 1))
             turn_fail(t, in, FAIL_CODE_NOT_READY, "this host cannot store the change now");
@@ -260,7 +261,7 @@ void realm_drop(struct context *c, struct turn *t, const struct incoming *in)
     arena_deinit(&mem);
 }
 
-/* ---- who is active ---- */
+/* ---- takeover ---- */
 
 static void take_lost(struct context *c, struct turn *t, const struct incoming *in,
                       struct realm *of, struct arena *mem)
@@ -268,7 +269,7 @@ static void take_lost(struct context *c, struct turn *t, const struct incoming *
     const char *obstacle = takeover_obstacle(c, t, of, mem);
 
     realm_seize(&of->row, t);
-    of->row.third = (struct bytes){0}; /* a person decides now */
+    of->row.third = (struct bytes){0}; /* a forced takeover turns automatic takeover off */
     of->row.armed = false;
     int64_t age_ms = of->row.since_ms - of->row.as_of_ms;
 
@@ -341,7 +342,7 @@ void realm_take(struct context *c, struct turn *t, const struct incoming *in)
     arena_deinit(&mem);
 }
 
-/* ---- shown ---- */
+/* ---- listing ---- */
 
 static enum realm_phase phase_of(const struct realm_row *r)
 {

@@ -8,7 +8,7 @@
 
 /* ---- agreement ---- */
 
-/* What is here now. */
+/* Records the current local digest. */
 static void agreement_note(struct agreement *a, uint64_t digest, kith_time now_us)
 {
     if (digest == a->digest)
@@ -94,7 +94,7 @@ static void ask(struct realm_work *w, struct turn *t, const struct bridge_link *
     w->asked_us = t->now_us;
 }
 
-/* What people call the thing that a row is about. */
+/* Names the service, key or role that a row belongs to, for the audit log. */
 static struct outflow_item thing_of(const struct context *c, const struct copy_item *item)
 {
     struct outflow_item ret = {.kind = "service", .name = item->key, .bytes = item->value.len};
@@ -161,7 +161,7 @@ void realm_work_asked(struct context *c, struct turn *t, const struct bridge_lin
         bridge_rows_find(t, bytes_str(from->name), &with, &mem) &&
         realm_rows_find(t->state, asks.realm, &of, &mem) && bytes_equal(of.row.bridge, with.name)) {
         struct bridge_copy_told says = {.realm = of.name};
-        struct copies now = {0}; /* its rows are readable */
+        struct copies now = {0}; /* rebuilt, since its rows are valid for one turn only */
 
         copies_make(&now, c, t, &of, &with);
         copies_answer(&now, &asks, &says, &mem);
@@ -171,7 +171,7 @@ void realm_work_asked(struct context *c, struct turn *t, const struct bridge_lin
     arena_deinit(&mem);
 }
 
-/* Those that came are wanted no longer. */
+/* Updates the list of rows to fetch: a listing of parts replaces it, and received rows leave it. */
 static void note_wants(struct realm_work *w, const struct bridge_copy_told *told, uint64_t *want,
                        uint32_t want_n)
 {
@@ -205,7 +205,7 @@ void realm_work_told(struct realm_work *w, struct context *c, struct turn *t,
     uint32_t n = copies_take(&w->copies, c, t, of, says, &want, &mem);
 
     note_wants(w, says, want, n);
-    if (!says->items_n && !says->parts_n) /* what was said of it is of old */
+    if (!says->items_n && !says->parts_n) /* the requested rows no longer exist */
         drop_wants(w);
     else
         w->asked_us = 0;

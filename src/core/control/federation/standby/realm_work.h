@@ -15,7 +15,7 @@
 /* ---- agreement ---- */
 
 /*
- * Whether two clusters have the same copy of a realm, judged by the digests that each sends once a second. One copy
+ * Tracks whether two clusters have the same copy of a realm, from the digests that each sends once a second. One copy
  * lags by the latency between them, so during writes they are never equal at the same instant. They agree if the other
  * cluster has a state that this one had less than AGREEMENT_LAG ago.
  */
@@ -23,30 +23,31 @@
 #define AGREEMENT_LAG    (3 * KITH_SEC) /* a longer lag is reported */
 #define AGREEMENT_RECENT 32u
 
-struct agreement {   /* a zeroed one is valid */
-    uint64_t digest; /* of what is here now */
+struct agreement {   /* valid when zeroed */
+    uint64_t digest; /* of the current local copy */
     struct {
         uint64_t digest;
-        kith_time gone_us; /* when it was another one */
+        kith_time gone_us; /* when this digest was superseded */
     } recent[AGREEMENT_RECENT];
     unsigned next;
-    kith_time broken_us; /* since then; 0: they agree */
+    kith_time broken_us; /* since when the copies differ; 0: they agree */
 };
 
-/* The other one has this. */
+/* Whether `digest` is the local digest, or was less than AGREEMENT_LAG ago. */
 bool agreement_has(const struct agreement *a, uint64_t digest, kith_time now_us);
-/* Since when they do not, `since_us` at the latest; `agree`: they do. Returns whether people are to be told another
- * thing than `told`; else *ret_at_us is when they may have to be. */
+/* Records whether the copies agree; a new divergence is dated `since_us`. Returns whether the status shown to users,
+ * `reported`, must change. If not, *ret_at_us is when to check again. */
 bool agreement_changes(struct agreement *a, bool agree, bool told, kith_time since_us,
                        kith_time now_us, kith_time *ret_at_us);
 
 /* ---- replication ---- */
 
-#define REALM_WORK_DELAY (400 * KITH_MS) /* what differs is mostly on its way */
+/* Delay before a difference is requested: the missing rows are usually in flight. */
+#define REALM_WORK_DELAY (400 * KITH_MS)
 #define REALM_WORK_AGAIN (1 * KITH_SEC)
-/* What belongs to one is looked at so long after it changed; and later where there is much of it. */
+/* Minimum time between two scans of a realm's rows. It grows with the number of rows. */
 #define REALM_WORK_GATHER (100 * KITH_MS)
-#define REALM_WORK_EACH   10 /* microseconds a row */
+#define REALM_WORK_EACH   10 /* microseconds */
 
 struct bridge_link;
 struct context;
@@ -57,36 +58,36 @@ struct realm_work {
     struct egress_audit_standing held;
     struct agreement agreement;
     bool stale;
-    kith_time made_us; /* the copies; 0: never */
-    uint64_t said;     /* hash of what the other side was told last, but for the digest */
+    kith_time made_us; /* the last scan; 0: never */
+    uint64_t said;     /* hash of the last bridge_realm message sent */
     kith_time said_us;
-    /* Of the other side, by what it said last. */
+    /* The other cluster's state, from its last bridge_realm message. */
     bool heard, active, waits, kept;
     uint64_t epoch, digest;
     kith_time heard_us;
-    kith_time differs_us; /* since then; 0: it does not */
+    kith_time differs_us; /* since when the digests differ; 0: they are equal */
     kith_time asked_us;
-    uint64_t *want; /* owned: rows that were asked for */
+    uint64_t *want; /* owned: ids of the rows to fetch */
     uint32_t want_n;
-    kith_time still_us; /* nothing runs any more since then; 0: something does */
+    kith_time still_us; /* in a handover, since when no instance runs; otherwise 0 */
     struct ballots ballot;
-    kith_time wanted_us; /* when the other side last wanted to be the active one; 0: it does not */
+    kith_time wanted_us; /* when the other cluster last requested a takeover; 0: no request */
 };
 
 void realm_work_deinit(struct realm_work *w);
-/* When the copies are to be made anew. */
+/* The earliest time for the next realm_work_scan(). */
 kith_time realm_work_look_at(const struct realm_work *w);
-/* Makes them. `push`: the other side is told of what has changed. */
+/* Rebuilds w->copies. Sends the changes over `push` unless it is NULL. */
 void realm_work_look(struct realm_work *w, const struct context *c, struct turn *t,
                      const struct realm *of, const struct bridge *with,
                      const struct bridge_link *push);
-/* This side takes the other one's data, as they are now. */
+/* Whether this cluster currently replicates from the other one. */
 bool realm_work_takes(const struct realm_work *w, const struct realm_row *r);
-/* Asks for what differs. Returns when to come again. */
+/* Requests the rows that differ, and completes a pending takeover once none do. Returns when to call again. */
 kith_time realm_work_follow(struct realm_work *w, struct turn *t, struct realm *of,
                             const struct bridge_link *up);
 
-/* bridge_copy_ask and bridge_copy_told, of the other side. */
+/* Handle bridge_copy_ask and bridge_copy_told from the other cluster. */
 void realm_work_asked(struct context *c, struct turn *t, const struct bridge_link *from,
                       struct bytes payload);
 void realm_work_told(struct realm_work *w, struct context *c, struct turn *t,

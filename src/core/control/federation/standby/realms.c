@@ -64,9 +64,9 @@ int realms_put(struct context *c, struct turn *t, const struct realm *realm)
     return result;
 }
 
-/* ---- who is active ---- */
+/* ---- active and standby roles ---- */
 
-/* Its own things were there before: they are not to be taken for copies. */
+/* Whether local services, keys or roles already match the realm. They must not be mistaken for replicas. */
 static bool is_taken(struct realm_work *w, const struct context *c, const struct turn *t,
                      const struct realm *of, const struct bridge *with)
 {
@@ -75,7 +75,7 @@ static bool is_taken(struct realm_work *w, const struct context *c, const struct
     return w->copies.count > 0;
 }
 
-/* The active one says which third cluster votes; it may have another name here. */
+/* The active cluster chooses the third voting cluster, whose bridge may have another name here. */
 static void learn_third(struct turn *t, struct realm_row *r, const struct bridge_realm *says,
                         struct arena *mem)
 {
@@ -106,7 +106,7 @@ void realm_seize(struct realm_row *r, const struct turn *t)
     r->since_ms = now_ms;
 }
 
-/* The active one says what belongs to it. */
+/* The active cluster defines the realm's contents. */
 static void take_contents(struct realm_row *r, const struct bridge_realm *says)
 {
     r->services = says->services;
@@ -119,7 +119,7 @@ static void take_contents(struct realm_row *r, const struct bridge_realm *says)
     r->roles_n = says->roles_n;
 }
 
-/* The other side has a higher epoch: it became active, or made this one so. */
+/* The other cluster has a higher epoch: it became active, or handed over to this cluster. */
 static void follow(struct realm_work *w, struct context *c, struct turn *t, struct realm *of,
                    const struct bridge *with, const struct bridge_realm *says)
 {
@@ -182,7 +182,7 @@ void realms_hear(struct realms *r, struct context *c, struct turn *t,
         struct realm_work *w = work_of(r, of.name);
 
         hear(w, c, t, &of, &with, &says, &mem);
-        (void)realms_put(c, t, &of); /* nothing, mostly */
+        (void)realms_put(c, t, &of); /* usually unchanged */
         w->heard = true;
         w->heard_us = t->now_us;
         w->active = says.active;
@@ -206,7 +206,7 @@ static bool anything_runs(const struct context *c, const struct realm_row *r)
     return false;
 }
 
-/* It stops for the other one, which is to be active when that is done. */
+/* Completes a planned handover REALMS_QUIESCE after the realm's last instance has stopped. */
 static kith_time yield(struct realm_work *w, struct context *c, struct turn *t, struct realm *of)
 {
     if (anything_runs(c, &of->row)) {
@@ -243,9 +243,9 @@ void realms_told(struct realms *r, struct context *c, struct turn *t,
     arena_deinit(&mem);
 }
 
-/* ---- what is due ---- */
+/* ---- periodic work ---- */
 
-/* People are told when it lasts. */
+/* Updates the row's `equal` flag. A difference is reported only if it lasts for AGREEMENT_LAG. */
 static kith_time note_equal(struct realm_work *w, const struct turn *t, struct realm *of, bool up)
 {
     bool equal = up && w->heard && w->epoch == of->row.epoch && !of->row.kept &&
@@ -302,20 +302,21 @@ static void say(struct realm_work *w, struct turn *t, const struct realm *of,
     arena_deinit(&mem);
 }
 
-/* The other side does not want it any more, or is silent: this one goes on. */
+/* Cancels the handover if the other cluster stops repeating its request. */
 static kith_time go_on(struct realm_work *w, const struct turn *t, struct realm *of)
 {
     if (!of->row.yields) {
         w->wanted_us = 0;
         return KITH_NEVER;
     }
-    if (!w->wanted_us) /* another gateway heard it */
+    if (!w->wanted_us) /* another gateway received the request */
         w->wanted_us = t->now_us;
     of->row.yields = t->now_us < w->wanted_us + REALMS_SILENT;
     return of->row.yields ? w->wanted_us + REALMS_SILENT : KITH_NEVER;
 }
 
-/* Whoever asked for it hears that nothing comes of it: else it would begin whenever the two hear each other again. */
+/* Aborts a requested takeover that makes no progress. Otherwise it would start unexpectedly whenever the clusters
+ * reconnect. */
 static void give_up(const struct turn *t, struct realm *of, bool silent)
 {
     if (!of->row.wants || (!silent && t->wall_us <= of->row.asked_ms * KITH_MS + REALMS_ASKED))
@@ -368,14 +369,14 @@ kith_time realms_settle(struct bridges *b, struct context *c, struct turn *t,
     kith_time at_us = KITH_NEVER;
     struct arena mem = {0};
     struct row row = {0};
-    struct realm list[REALMS_MAX]; /* rows change meanwhile */
+    struct realm list[REALMS_MAX]; /* a snapshot, since the loop below writes the rows */
     uint32_t n = 0;
 
     while (n < REALMS_MAX && realm_rows_next(t->state, &row, &list[n], &mem))
         n += bytes_equal(list[n].row.bridge, with->name);
     for (uint32_t i = 0; i < n; i++) {
         at_us = kith_time_min(at_us, settle(work_of(r, list[i].name), b, c, t, &list[i], with, up));
-        (void)realms_put(c, t, &list[i]); /* nothing, mostly */
+        (void)realms_put(c, t, &list[i]); /* usually unchanged */
     }
     arena_deinit(&mem);
     return at_us;

@@ -21,12 +21,14 @@
 #include "core/control/federation/standby/copies.h"
 
 #define REALMS_BEAT   (1 * KITH_SEC)
-#define REALMS_STILL  (1 * KITH_SEC) /* for writes of hosts that had not heard of it */
+#define REALMS_STILL  (1 * KITH_SEC) /* for writes by hosts that have not yet seen the handover */
 #define REALMS_SILENT (5 * KITH_SEC)
-#define REALMS_ASKED  (120 * KITH_SEC) /* a takeover that has not begun by then does not any more */
+/* A requested takeover that has not begun by then is aborted. */
+#define REALMS_ASKED (120 * KITH_SEC)
 #define REALMS_FENCE                                                                               \
-    (1ull << 38) /* milliseconds, some nine years; 32,000 times that are exact in every language */
-/* All is looked at so often in any case: digests are made of the rows themselves, whatever was heard of them. */
+    (1ull                                                                                          \
+     << 38) /* In milliseconds, about nine years. 32,000 takeovers stay below 2^53, so the numbers are exact in a double. */
+/* The rows are rescanned this often even without a change notification. */
 #define REALMS_VERIFY (1 * KITH_HOUR)
 
 struct bridges;
@@ -35,30 +37,31 @@ struct ballots;
 struct context;
 struct realm_work;
 
-struct realms { /* a zeroed one is valid and empty */
+struct realms { /* valid and empty when zeroed */
     struct realm_work *works;
     uint32_t count;
 };
 
 void realms_deinit(struct realms *r);
-/* A row of a table with FEEDS_REALMS has changed. Returns when to come again. */
+/* Call when a row of a table with FEEDS_REALMS has changed. Returns when realms_settle() is due. */
 kith_time realms_touch(struct realms *r);
 
-/* Those of one bridge; `up` NULL: nobody is heard. Returns when to come again. */
+/* Advances the realms of one bridge. `up` is this host's link to the other cluster, or NULL. Returns when to call
+ * again. */
 kith_time realms_settle(struct bridges *b, struct context *c, struct turn *t,
                         const struct bridge *with, const struct bridge_link *up);
 
-/* bridge_realm and bridge_copy_told, of the other side. */
+/* Handle bridge_realm and bridge_copy_told from the other cluster. */
 void realms_hear(struct realms *r, struct context *c, struct turn *t,
                  const struct bridge_link *from, struct bytes payload);
 void realms_told(struct realms *r, struct context *c, struct turn *t,
                  const struct bridge_link *from, struct bytes payload);
 
-/* What this peer knows of the votes on one. */
+/* Returns this host's voting state for the realm, created on first use. */
 struct ballots *realms_ballot(struct realms *r, struct bytes name);
-/* This cluster is the active one, without what the other one wrote last. */
+/* Makes this cluster active without waiting for the other cluster's last writes. */
 void realm_seize(struct realm_row *r, const struct turn *t);
-/* As context_put(). */
+/* Stores the realm's row. Returns the result of context_put(). */
 int realms_put(struct context *c, struct turn *t, const struct realm *realm);
 
 #endif

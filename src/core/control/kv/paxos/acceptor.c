@@ -19,7 +19,7 @@ void acceptor_deinit(struct acceptor *h)
     arena_deinit(&h->mem);
 }
 
-/* ---- over restarts ---- */
+/* ---- persistence ---- */
 
 static void save(const struct acceptor *h, struct turn *t)
 {
@@ -72,7 +72,7 @@ void acceptor_start(struct key_store *store, struct turn *t, const struct event_
     }
 }
 
-/* ---- read ---- */
+/* ---- reading rows ---- */
 
 struct reading {
     const struct state *state;
@@ -143,9 +143,9 @@ static void read_rows(const struct state *state, const struct keys_ask *ask, str
     ret->too_many = r.too_many;
 }
 
-/* ---- what proposers ask ---- */
+/* ---- prepare, accept and commit ---- */
 
-/* False: it follows a later one. */
+/* Returns false if a higher ballot was already promised. */
 static bool follow(struct acceptor *h, const struct ballot *b)
 {
     int order = ballot_compare(b, &h->promised);
@@ -175,13 +175,14 @@ static void read(struct acceptor *h, struct turn *t, const struct keys_ask *ask,
     read_rows(t->state, ask, ret, mem);
 }
 
-/* An ask that was overtaken on its way is refused; the same one again is not. */
+/* A request that a later one overtook is refused, but a duplicate is not. */
 static bool is_late(const struct acceptor *h, const struct keys_ask *ask)
 {
     return ballot_compare(&ask->ballot, &h->held) == 0 && ask->number < h->number;
 }
 
-/* What could not be shown here is not held here: a majority that holds it has to be able to show it. */
+/* Do not accept rows stamped too far in the future to merge: a majority that accepts a value must be able to commit
+ * it. */
 static bool can_show(struct turn *t, const struct keys_ask *ask)
 {
     for (uint32_t i = 0; i < ask->records_n; i++) {
@@ -205,12 +206,13 @@ static void hold(struct acceptor *h, struct context *c, struct turn *t, const st
     h->shown = false;
     keep(h, ask->records, ask->records_n);
     save(h, t);
-    if (control_keys_is_keeper(c)) /* which finishes it, should nobody else do (proposer.c) */
+    /* This host completes the value if its proposer does not (proposer.c). */
+    if (control_keys_is_keeper(c))
         c->keys_us = kith_time_min(c->keys_us, t->now_us + PROPOSER_LEFT);
 }
 
-/* Notes it when what is held has been shown. Its records stay until others take their place: whoever missed them may
- * still need them. */
+/* Marks the accepted value as committed once the state includes all its rows. The records stay until they are
+ * replaced, since hosts that missed them may still need them. */
 static void settle(struct acceptor *h, struct turn *t)
 {
     bool all = true;
@@ -223,7 +225,7 @@ static void settle(struct acceptor *h, struct turn *t)
     save(h, t);
 }
 
-/* Whoever missed that it was to be held learns it now. */
+/* Records a committed value, even if this acceptor missed the accept round. */
 static void learn(struct acceptor *h, struct turn *t, const struct keys_ask *ask)
 {
     int order = ballot_compare(&ask->ballot, &h->held);
@@ -239,7 +241,7 @@ static void learn(struct acceptor *h, struct turn *t, const struct keys_ask *ask
     save(h, t);
 }
 
-/* False: a row cannot be taken in now, such as one of a clock that is far ahead. */
+/* Returns false if a row cannot be merged now, for example because its timestamp is far ahead. */
 static bool show(struct acceptor *h, struct turn *t, const struct keys_ask *ask)
 {
     for (uint32_t i = 0; i < ask->records_n; i++) {
@@ -252,7 +254,7 @@ static bool show(struct acceptor *h, struct turn *t, const struct keys_ask *ask)
     return true;
 }
 
-/* ---- by which set ---- */
+/* ---- the voter set ---- */
 
 static const struct row *set_row(struct turn *t)
 {
@@ -273,7 +275,8 @@ void acceptor_learn_set(struct context *c, struct turn *t, struct bytes record)
         acceptor_read_set(c, t);
 }
 
-/* False: this member cannot answer by that set. Which of two sets is the later one their rows say, and no clock. */
+/* Returns false if this member cannot respond under the request's voter set. The order of two sets is that of their
+ * rows' versions, not of a clock. */
 static bool agree_on_set(struct context *c, struct turn *t, const struct keys_ask *ask,
                          struct keys_told *ret)
 {

@@ -1,62 +1,63 @@
 #ifndef KITH_CONTROL_ACCEPTOR_H
 #define KITH_CONTROL_ACCEPTOR_H
 /*
- * The Paxos acceptor: a member's part in the decisions of proposers (proposer.h). It follows the latest ballot that it
- * has received, refuses earlier ones, and keeps the value that it was last asked to hold until that value is among its
- * rows. Its promise and its held value survive restarts (local row ACCEPTOR_LOCAL), and a promise is not sent before it
- * is on disk.
+ * The Paxos acceptor: a member's part in the decisions of proposers (proposer.h). It promises the highest ballot that
+ * it has received, refuses lower ones, and keeps the value that it accepted last. Its promise and its accepted value
+ * survive restarts (local row ACCEPTOR_LOCAL), and a promise is not sent before it is on disk. In messages and in that
+ * row, `held` means accepted and `shown` means committed.
  *
  * It responds according to the voter set that the request names (voting.h). It first adopts a later set, refuses an
- * earlier one and returns its own, and does not respond if it has no vote. It accepts decided values regardless of the
+ * earlier one and returns its own, and does not respond if it has no vote. It commits decided values regardless of the
  * set.
  *
- * A held value is not visible to readers, since it may never be decided. It becomes rows when the proposer announces
- * the decision, or when those rows, or newer ones, arrive in any other way.
+ * An accepted value is not visible to readers, since it may never be decided. It is committed when the proposer
+ * announces the decision, or when its rows, or newer ones, arrive in any other way.
  */
 #include "core/state/turn.h"
 #include "lib/base/arena.h"
 
 #define ACCEPTOR_LOCAL "keys/held"
-/* Rows below a tree that are read at once: a transaction about more is refused. */
+/* Limits for the rows under one key prefix. A transaction that covers more is refused. */
 #define ACCEPTOR_TREE_ROWS  1024u
 #define ACCEPTOR_TREE_BYTES 655360u
-/* Of all rows in an answer. It fits into a frame with what may be held beside them. */
+/* Limit for all rows in a response, so that they fit into a frame together with an accepted value. */
 #define ACCEPTOR_READ_BYTES 2621440u
 
 struct context;
 struct key_store;
 struct row;
 
-struct acceptor { /* a zeroed one is valid: nothing promised, nothing held */
+struct acceptor { /* valid when zeroed: nothing promised or accepted */
     struct ballot promised, held;
+    /* Sequence number of the accepted value within its ballot. */
     uint64_t number;
     bool shown;
-    kith_time since_us;    /* when it was last asked to hold something */
-    struct bytes *records; /* in mem */
+    kith_time since_us;    /* when the last value was accepted */
+    struct bytes *records; /* the accepted value; in mem */
     uint32_t records_n;
     struct arena mem;
 };
 
 void acceptor_deinit(struct acceptor *h);
-/* What the last run had promised. */
+/* Restores the promise and the accepted value from the local row. */
 void acceptor_start(struct key_store *store, struct turn *t, const struct event_start *start);
 
-/* Takes in the record of a voter set that was decided; of no bytes, none. */
+/* Merges the record of a decided voter set. Ignores an empty record. */
 void acceptor_learn_set(struct context *c, struct turn *t, struct bytes record);
-/* The set as it stands among the rows counts from now on. */
+/* Reloads the catalog's voter set from its row. */
 void acceptor_read_set(struct context *c, struct turn *t);
 
-/* < 0, 0, > 0. */
+/* Orders by round, then by node. Returns < 0, 0 or > 0. */
 int ballot_compare(const struct ballot *a, const struct ballot *b);
 
-/* Does what is asked; the answer's texts are readable in this step, or lie in `mem`. False: it cannot be done, or this
- * member has no vote, and there is no answer. */
+/* Executes a proposer's request. The response points into `mem` or into memory that is valid for this turn. Returns
+ * false, for no response, if the request cannot be executed or this member has no vote. */
 bool acceptor_ask(struct key_store *store, struct context *c, struct turn *t,
                   const struct keys_ask *ask, struct keys_told *ret, struct arena *mem);
-/* Another peer's proposer asks: message keys_ask. */
+/* Handles keys_ask from another host's proposer. */
 void acceptor_receive(struct key_store *store, struct context *c, struct turn *t,
                       const struct incoming *in);
-/* It holds a proposed voter set, and does not know yet whether that was decided. */
+/* Whether a proposed voter set is accepted here and not yet known to be decided. */
 bool acceptor_holds_set(const struct acceptor *h);
 /* A row of tables key or lock has changed. */
 void acceptor_row(struct key_store *store, struct turn *t);

@@ -60,7 +60,7 @@ void proposer_take(struct key_store *store, struct context *c, struct turn *t,
     c->keys_dirty = true;
 }
 
-/* The batch is put before those that wait. */
+/* Moves the batch back to the front of the queue. */
 static void put_back(struct proposer *k)
 {
     if (!k->batch_n)
@@ -96,7 +96,7 @@ static void rest(struct proposer *k)
     arena_reset(&k->mem);
 }
 
-/* Nobody can say any more whether it is decided: some hold it, and a later proposer may find it. */
+/* The outcome is unknown: some voters may have accepted the value, and a later proposer may complete it. */
 static void lose(struct key_store *store, struct turn *t)
 {
     struct proposer *k = &store->keeper;
@@ -109,7 +109,7 @@ static void lose(struct key_store *store, struct turn *t)
     rest(k);
 }
 
-/* A later ballot is about. Nothing was held yet: the same again, after whoever has it is done. */
+/* A higher ballot exists, and no voter has accepted this value. Retries the batch after a random backoff. */
 static void give_way(struct key_store *store, struct turn *t)
 {
     struct proposer *k = &store->keeper;
@@ -120,9 +120,9 @@ static void give_way(struct key_store *store, struct turn *t)
     rest(k);
 }
 
-/* Asks all, this peer first: its own answer counts as soon as it is on disk, which the others' wait for. What it cannot
- * hold itself, since it has promised a later ballot meanwhile, is handed to nobody: its rows would be under way without
- * being on the disk of who stamped them, who might give the same stamp again after a restart. */
+/* Sends the request to the local acceptor first, and to the other voters once that result is on disk. A value that
+ * the local acceptor refuses is not sent at all: its timestamps would not be on this host's disk, so the host could
+ * reuse them after a restart. */
 static void ask_all(struct key_store *store, struct context *c, struct turn *t,
                     struct keys_ask *ask, enum proposer_phase phase)
 {
@@ -162,7 +162,7 @@ static void ask_held(struct key_store *store, struct context *c, struct turn *t,
     ask_all(store, c, t, &ask, phase);
 }
 
-/* `changes`: about the voter set; else about the requests that wait, if any. */
+/* `changes_voters`: decide the next voter set instead of the queued requests. */
 static void begin(struct key_store *store, struct context *c, struct turn *t, bool changes)
 {
     struct proposer *k = &store->keeper;
@@ -177,7 +177,7 @@ static void begin(struct key_store *store, struct context *c, struct turn *t, bo
     }
     k->changes = ask.level = changes;
     if (changes) {
-        store->voting.at_us = t->now_us + VOTING_AGAIN; /* unless it is decided */
+        store->voting.at_us = t->now_us + VOTING_AGAIN; /* the retry, in case no set is decided */
         k->count = arena_alloc(&k->mem, sizeof(*k->count));
     } else {
         proposer_batch(k, t->state, &ask);
@@ -198,7 +198,7 @@ static bool is_settled(const struct proposer *k)
     return own || k->held_shown >= proposer_needed(k) || k->records_n == 0;
 }
 
-/* What is to be held; false: nothing. */
+/* Computes the value to propose in k->records. Returns false if there is nothing to write. */
 static bool decide(struct key_store *store, struct context *c, struct turn *t)
 {
     struct proposer *k = &store->keeper;
@@ -216,7 +216,7 @@ static void after_read(struct key_store *store, struct context *c, struct turn *
 {
     struct proposer *k = &store->keeper;
 
-    if (k->set != c->catalog.voters.stamp) { /* another set decides by now */
+    if (k->set != c->catalog.voters.stamp) { /* the voter set has changed meanwhile */
         put_back(k);
         rest(k);
         return;
@@ -231,7 +231,7 @@ static void after_read(struct key_store *store, struct context *c, struct turn *
         rest(k);
         return;
     }
-    if (left) { /* first what was left, then the same question again */
+    if (left) { /* complete the unfinished value first, then retry the batch */
         put_back(k);
         if (k->changes)
             store->voting.at_us = KITH_NEVER;
@@ -249,7 +249,7 @@ static void after_read(struct key_store *store, struct context *c, struct turn *
     ask_held(store, c, t, PROPOSER_HOLD);
 }
 
-/* It is decided: a majority has it on disk as held, so clients need not wait until this peer has it there as rows. */
+/* The value is decided. A majority has it on disk, so clients need not wait for this host to store the rows. */
 static void after_hold(struct key_store *store, struct context *c, struct turn *t)
 {
     struct proposer *k = &store->keeper;
@@ -290,7 +290,7 @@ static void go_on(struct key_store *store, struct context *c, struct turn *t)
     c->keys_dirty = true;
 }
 
-/* ---- answers ---- */
+/* ---- responses ---- */
 
 static void copy_held(struct proposer *k, const struct keys_told *told)
 {
@@ -325,7 +325,7 @@ static void take_read(struct proposer *k, struct turn *t, const struct keys_told
         voting_hear(k->count, told);
 }
 
-/* A member follows a later ballot, or another voter set. */
+/* The voter has promised a higher ballot, or uses another voter set. */
 static void take_refusal(struct key_store *store, struct context *c, struct turn *t,
                          const struct keys_told *told)
 {
@@ -334,7 +334,7 @@ static void take_refusal(struct key_store *store, struct context *c, struct turn
     k->refused_n++;
     acceptor_learn_set(c, t, told->voters);
     if (k->set != c->catalog.voters.stamp && k->phase == PROPOSER_READ) {
-        put_back(k); /* the same again, by that */
+        put_back(k); /* retry with the new set */
         rest(k);
         return;
     }
@@ -343,7 +343,7 @@ static void take_refusal(struct key_store *store, struct context *c, struct turn
     if (k->phase == PROPOSER_READ)
         give_way(store, t);
     else
-        k->reigns = false; /* this decision may still come to its end, another needs a new ballot */
+        k->reigns = false; /* this decision may still succeed, but the next needs a new ballot */
 }
 
 static void take_answer(struct key_store *store, struct context *c, struct turn *t,
@@ -351,7 +351,7 @@ static void take_answer(struct key_store *store, struct context *c, struct turn 
 {
     struct proposer *k = &store->keeper;
 
-    if (k->set && !told->set) /* a host with an earlier version, which knows of no set */
+    if (k->set && !told->set) /* from an earlier version without voter sets */
         return;
     if (told->members > k->known)
         k->known = told->members;
@@ -380,7 +380,7 @@ void proposer_told(struct key_store *store, struct context *c, struct turn *t,
     arena_deinit(&mem);
 }
 
-/* ---- time ---- */
+/* ---- timeouts and scheduling ---- */
 
 static void end_late(struct key_store *store, struct context *c, struct turn *t)
 {
@@ -399,12 +399,12 @@ static void end_late(struct key_store *store, struct context *c, struct turn *t)
         lose(store, t);
         break;
     default:
-        rest(k); /* it is decided; the next read finds whether it was shown to enough */
+        rest(k); /* already decided; the next prepare checks whether a majority committed it */
     }
     arena_deinit(&mem);
 }
 
-/* Those whose time is over, and all of them on the side of a cut that has no majority. */
+/* Fails the queued requests that have timed out, and all of them on the minority side of a partition. */
 static void refuse(struct key_store *store, struct context *c, struct turn *t)
 {
     struct proposer *k = &store->keeper;
@@ -417,8 +417,8 @@ static void refuse(struct key_store *store, struct context *c, struct turn *t)
         fail_all(t, k->queue, &k->queue_n, FAIL_CODE_NO_MAJORITY,
                  quorum_say(&mem, &c->catalog, "no majority: ", "; nothing was changed"));
     }
-    if (k->queue_n &&
-        !voters_have(&c->catalog, &c->self)) /* what it proposed would not be on its own disk */
+    /* A non-voter would not have its proposal on its own disk. */
+    if (k->queue_n && !voters_have(&c->catalog, &c->self))
         fail_all(t, k->queue, &k->queue_n, FAIL_CODE_NOT_READY,
                  "another host coordinates this now: try again");
     for (uint32_t i = 0; i < k->queue_n; i++) {
@@ -435,7 +435,8 @@ static void refuse(struct key_store *store, struct context *c, struct turn *t)
     arena_deinit(&mem);
 }
 
-/* Somebody was told that it is done, perhaps, and nobody shows it: when this peer is to finish it. */
+/* When this host must complete a value that is accepted but not committed. A client may already have been told that
+ * it succeeded. */
 static kith_time left_at(const struct key_store *store, const struct context *c)
 {
     const struct proposer *k = &store->keeper;
@@ -447,7 +448,7 @@ static kith_time left_at(const struct key_store *store, const struct context *c)
     return k->again_us > h->since_us + PROPOSER_LEFT ? k->again_us : h->since_us + PROPOSER_LEFT;
 }
 
-/* A round about nothing finds it and finishes it. */
+/* A prepare with an empty batch finds the unfinished value and completes it. */
 static void finish_left(struct key_store *store, struct context *c, struct turn *t)
 {
     struct proposer *k = &store->keeper;
@@ -461,7 +462,7 @@ static void finish_left(struct key_store *store, struct context *c, struct turn 
     begin(store, c, t, /* changes= */ false);
 }
 
-/* Begins the next decision, if there is one. False: there is none now; *at_us is lowered to when to come again. */
+/* Starts the next decision. Returns false if none can start now, and lowers *at_us to when to call again. */
 static bool begin_next(struct key_store *store, struct context *c, struct turn *t, kith_time *at_us)
 {
     struct proposer *k = &store->keeper;
@@ -489,7 +490,7 @@ kith_time proposer_settle(struct key_store *store, struct context *c, struct tur
 
     refuse(store, c, t);
     finish_left(store, c, t);
-    do { /* alone, a peer comes to the end of all at once */
+    do { /* a single voter completes all rounds without waiting */
         while (k->phase != PROPOSER_IDLE && proposer_has_enough(k))
             go_on(store, c, t);
     } while (begin_next(store, c, t, &at_us));
@@ -502,6 +503,6 @@ kith_time proposer_settle(struct key_store *store, struct context *c, struct tur
     else if (t->now_us >= k->asked_us + PROPOSER_RETRY)
         proposer_poll_send(store, c, t);
     if (k->phase == PROPOSER_IDLE)
-        return t->now_us; /* for what waits */
+        return t->now_us; /* queued requests can start now */
     return kith_time_min(k->until_us, k->asked_us + PROPOSER_RETRY);
 }

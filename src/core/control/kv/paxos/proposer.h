@@ -1,27 +1,29 @@
 #ifndef KITH_CONTROL_PROPOSER_H
 #define KITH_CONTROL_PROPOSER_H
 /*
- * Decides conditional operations on keys: compare and set, locks, transactions. There is one proposer at a time, the
- * first live voter by rendezvous hashing of a fixed id (place.h). The other hosts forward their clients' requests to it
- * (control_keys.h).
+ * The Paxos proposer. Decides conditional operations on keys: compare and set, locks, transactions. There is one
+ * proposer at a time, the first live voter by rendezvous hashing of a fixed id (place.h). The other hosts forward their
+ * clients' requests to it (control_keys.h).
  *
  * Two proposers never make conflicting decisions, even when hosts disagree about who the proposer is, and despite
  * losses, delays and restarts. A decision takes three rounds, each answered by a majority of the voter set, counting
- * its dead hosts (voting.h).
+ * its dead hosts (voting.h). Requests are keys_ask messages, and responses keys_told.
  *
- *     read   voters return what they hold for these keys, and promise to refuse earlier ballots.
- *     hold   voters store the rows, still invisible. Once a majority has, they are decided and clients are answered.
- *     show   all hosts merge the rows. Nothing else is held until a majority has them.
+ * 1. Prepare (KEYS_PHASE_READ): voters return their rows for the keys and their accepted value, and promise to refuse
+ *    lower ballots.
+ * 2. Accept (KEYS_PHASE_HOLD): voters store the new rows, still invisible. Once a majority has, they are decided and
+ *    clients are answered.
+ * 3. Commit (KEYS_PHASE_SHOW): hosts merge the rows. Nothing else is accepted until a majority has them.
  *
- * A proposer that finds in `read` a held value that a majority has not shown completes it first. So a transaction is
- * written completely or not at all. Source: Lamport, "Paxos Made Simple" (2001), one register without a log, as in
- * Rystsov, "CASPaxos" (2018), whose value here is the rows of the requested keys.
+ * A proposer whose prepare finds an accepted value that a majority has not committed completes it first. So a
+ * transaction is written completely or not at all. Source: Lamport, "Paxos Made Simple" (2001), one register without a
+ * log, as in Rystsov, "CASPaxos" (2018), whose value here is the rows of the requested keys.
  *
  * A side of a partition without a majority refuses, and writes nothing. The number of votes is the highest that the
  * proposer or any responder knows. Plain writes bypass the proposer, so one can follow a decision that it did not see.
  *
- * Requests that come while a decision is under way are decided together after it, at most PROPOSER_BATCH_OPS
- * operations, so that many clients cost no more rounds than one.
+ * Requests that arrive during a decision are decided together after it, at most PROPOSER_BATCH_OPS operations, so that
+ * many clients cost no more rounds than one.
  */
 #include "core/control/kv/paxos/acceptor.h"
 #include "core/state/turn.h"
@@ -29,13 +31,15 @@
 
 #define PROPOSER_REQUESTS_MAX 256u
 #define PROPOSER_BATCH_OPS    64u
-#define PROPOSER_BATCH_BYTES  655360u        /* of requests: one of the longest value at least */
-#define PROPOSER_READ_BYTES   (2u << 20)     /* of the rows that they are about, as they are here */
-#define PROPOSER_TIME         (3 * KITH_SEC) /* for a request, until it is decided */
-#define PROPOSER_RETRY        (250 * KITH_MS) /* whoever has not answered is asked again */
+#define PROPOSER_BATCH_BYTES  655360u /* of a batch's requests; fits one with the largest value */
+#define PROPOSER_READ_BYTES   (2u << 20)     /* of the local rows that a batch touches */
+#define PROPOSER_TIME         (3 * KITH_SEC) /* for a queued request, and for each round */
+#define PROPOSER_RETRY        (250 * KITH_MS) /* resend interval for voters that have not responded */
 #define PROPOSER_LEFT                                                                              \
-    (2 * KITH_SEC) /* what is held for so long and not shown was left: it is finished */
-#define PROPOSER_AGAIN (100 * KITH_MS) /* after another ballot was met: up to twice this */
+    (2 *                                                                                           \
+     KITH_SEC) /* A value that is accepted but not committed for this long is completed by the current proposer. */
+/* After a higher ballot was seen; randomized up to twice this. */
+#define PROPOSER_AGAIN (100 * KITH_MS)
 
 struct context;
 struct key_store;
@@ -44,60 +48,61 @@ struct voting_count;
 
 struct proposer_request {
     uint64_t route, correlation;
-    bool inside;          /* nobody waits for an answer */
-    bool forwarded;       /* from another peer */
+    bool inside;          /* no client waits for a response */
+    bool forwarded;       /* by another host */
     struct bytes payload; /* a change_keys, owned */
     kith_time until_us;
 };
 
 enum proposer_phase { PROPOSER_IDLE, PROPOSER_READ, PROPOSER_HOLD, PROPOSER_SHOW };
 
-struct proposer_member { /* who was asked in this phase */
+struct proposer_member { /* a voter that was asked in this phase */
     struct ulid node;
     bool answered;
 };
 
-struct proposer {                           /* a zeroed one is valid: nothing to decide */
+struct proposer {                           /* valid and idle when zeroed */
     struct proposer_request *queue, *batch; /* owned */
     uint32_t queue_n, batch_n;
     enum proposer_phase phase;
-    bool reigns; /* `ballot` was refused by nobody yet */
+    bool reigns; /* no voter has refused `ballot`, so it can be reused */
     struct ballot ballot, settled;
-    uint64_t settled_set;            /* by which that was shown to a majority */
-    uint64_t number, settled_number; /* of the last that was held, and shown to a majority */
-    uint64_t round;                  /* the highest that was met */
-    uint64_t ask;                    /* correlation of this phase's questions */
+    uint64_t settled_set; /* the voter set under which a majority last committed a value */
+    /* Of the last value proposed; of the last one a majority committed. */
+    uint64_t number, settled_number;
+    uint64_t round; /* the highest round seen */
+    uint64_t ask;   /* of this phase's requests */
     struct buf question;
     struct proposer_member *members; /* owned */
     uint32_t members_n, answered_n, refused_n, known;
-    uint64_t set; /* stamp of the voter set that this phase's questions name; 0: there is none */
-    bool changes; /* what is decided is the next one */
-    uint32_t all; /* so many have to answer at least: the first set */
-    bool differ;  /* and somebody knows other members */
+    uint64_t set;               /* stamp of the voter set that this phase uses; 0: there is none */
+    bool changes;               /* the value being decided is the next voter set */
+    uint32_t all;               /* for the first voter set: all live members; otherwise 0 */
+    bool differ;                /* for the first voter set: a responder has another member count */
     struct voting_count *count; /* in mem */
-    struct ballot held;         /* the latest that answers to read spoke of */
+    struct ballot held;         /* the highest accepted ballot in the prepare responses */
     uint64_t held_number;
-    uint32_t held_shown; /* how many have shown it */
+    uint32_t held_shown; /* responders that have committed that value */
     bool too_many;
-    bool blind;            /* this peer could not take in what a member holds: its clock is wrong */
-    struct bytes *records; /* in mem: those found held, then those to be held */
+    bool blind;            /* a responder's row could not be merged, because a clock is wrong */
+    struct bytes *records; /* in mem: the accepted value found, then the value to propose */
     uint32_t records_n;
     struct proposer_work *work; /* in mem */
     struct arena mem;
-    uint64_t token; /* own disk, before anybody hears of it */
+    uint64_t token; /* requests are sent only after this local write is on disk */
     kith_time asked_us, until_us, again_us;
-    uint64_t decisions, refusals, adoptions; /* counted, for `kith info` */
+    uint64_t decisions, refusals, adoptions; /* counters for `kith info` */
 };
 
 void proposer_deinit(struct proposer *k);
 
-/* Takes the request, of a client or handed on by another peer; it is answered later. `in` NULL: nobody waits. */
+/* Queues a copy of a change_keys request, which is answered later. `in` is NULL if no response is needed. */
 void proposer_take(struct key_store *store, struct context *c, struct turn *t,
                    const struct incoming *in, bool forwarded, struct bytes payload);
-/* Answer of a member: message keys_told. */
+/* Handles keys_told, a voter's response. */
 void proposer_told(struct key_store *store, struct context *c, struct turn *t,
                    const struct incoming *in);
-/* Goes on with what is under way. Returns when to come again. */
+/* Advances the current decision and starts the next. Returns when to call again. */
 kith_time proposer_settle(struct key_store *store, struct context *c, struct turn *t);
 
 #endif

@@ -9,18 +9,17 @@
 #include <string.h>
 
 struct proposer_work {
-    struct change_keys
-        *requests; /* of the batch, in its order; without operations when it could not be read */
+    struct change_keys *requests; /* in batch order; a malformed request has no operations */
     struct keyops_outcome *outcomes;
     struct keyops ops;
-    struct bytes *
-        keys; /* of the records to be held, for whoever asked by another peer; NULL: not read yet */
-    struct ulid ending[PROPOSER_BATCH_OPS]; /* sessions whose locks are to be released, */
-    bool kept[PROPOSER_BATCH_OPS];          /* and whether a voter objects (renewals.h) */
+    /* Of the proposed records, for forwarded requests; NULL: not decoded yet. */
+    struct bytes *keys;
+    struct ulid ending[PROPOSER_BATCH_OPS]; /* sessions whose locks are to be released */
+    bool kept[PROPOSER_BATCH_OPS];          /* a voter objects to that release (renewals.h) */
     uint32_t ending_n;
 };
 
-/* ---- which ---- */
+/* ---- batching ---- */
 
 static bool is_tree(const struct key_op *op)
 {
@@ -56,7 +55,7 @@ static void ask_for(struct keys_ask *ask, struct bytes *keys, struct bytes *tree
     }
 }
 
-#define ENDING_RECORDS 2u /* of one session: control_keys.c */
+#define ENDING_RECORDS 2u /* session rows per release; see control_keys.c */
 
 /* The release of a lock is always a request of its own. */
 static bool is_release(const struct change_keys *request)
@@ -102,10 +101,10 @@ static bool is_kept(const struct proposer_work *work, const struct change_keys *
     return false;
 }
 
-struct load { /* what is decided together */
+struct load {
     uint32_t ops;
     size_t bytes; /* of requests */
-    size_t rows;  /* bytes of the rows that they are about */
+    size_t rows;  /* bytes of the rows that they touch */
     bool tree;
 };
 
@@ -122,7 +121,7 @@ static struct load load_of(const struct state *state, const struct change_keys *
     return l;
 }
 
-/* Whether it is decided with those before it. */
+/* Whether the next request can join the batch. */
 static bool fits(const struct load *all, const struct load *next)
 {
     if (all->ops == 0)
@@ -167,7 +166,7 @@ void proposer_batch(struct proposer *k, const struct state *state, struct keys_a
     ask_ending(k, ask);
 }
 
-/* ---- answers ---- */
+/* ---- responses ---- */
 
 static struct incoming asker(const struct proposer_request *r, struct envelope *envelope)
 {
@@ -241,7 +240,7 @@ static void read_keys(struct proposer *k)
     }
 }
 
-/* The rows of its keys, for the peer that the client asked, so that it has them before the client hears of them. */
+/* Adds the rows of the request's keys, so that the forwarding host has them before it answers the client. */
 static void add_records(struct proposer *k, const struct change_keys *request,
                         struct keys_changed *answer)
 {
@@ -286,7 +285,7 @@ void proposer_answer(struct key_store *store, struct turn *t)
         answer(store, t, i);
 }
 
-/* ---- what becomes of them ---- */
+/* ---- evaluating requests ---- */
 
 static uint32_t changes(const struct keyops *o)
 {
@@ -385,7 +384,7 @@ bool proposer_decide(struct key_store *store, struct context *c, struct turn *t)
     return k->batch_n > 0;
 }
 
-/* Older than what all members have dropped the tombstones of, and of a key that is not here. */
+/* Whether the record predates the last tombstone collection, and its key is absent here. */
 static bool is_old(struct turn *t, struct bytes bytes, struct arena *mem)
 {
     struct record record;
@@ -397,7 +396,8 @@ static bool is_old(struct turn *t, struct bytes bytes, struct arena *mem)
            !state_held(t->state, record.table, record.key);
 }
 
-/* The same row, as this peer would write it now; no bytes when there is nothing to be deleted. False: it cannot. */
+/* Redrafts the record with this host's clock. A deletion of a missing row becomes empty. Returns false if this host
+ * cannot write now. */
 static bool stamp_anew(struct turn *t, struct bytes *bytes, struct arena *mem)
 {
     struct record record;

@@ -1,7 +1,7 @@
 #ifndef KITH_CONTROL_PROPOSER_DECIDE_H
 #define KITH_CONTROL_PROPOSER_DECIDE_H
 /*
- * The part of proposer.h between the rounds `read` and `hold`: which requests are decided together, the outcome of
+ * The part of proposer.h between the prepare and accept rounds: which requests are decided together, the outcome of
  * each, and the responses to their clients. Only for proposer.c.
  */
 #include "core/control/kv/paxos/proposer.h"
@@ -9,26 +9,26 @@
 struct context;
 struct key_store;
 
-/* The next batch out of the queue, and what has to be read for it; texts are the requests', lists in the proposer's
- * mem. Those that cannot be read are taken, too. */
+/* Moves the next batch out of the queue, including requests that cannot be decoded, and lists its keys in `prepare`.
+ * The keys borrow from the requests, and the lists are in the proposer's mem. */
 void proposer_batch(struct proposer *k, const struct state *state, struct keys_ask *ask);
 
-/* What is to become of each request of the batch: those that write nothing are answered; those about keys that others
- * before them change go back into the queue. True: the rest is in the batch, and the rows to be held in k->records. */
+/* Evaluates the batch. Requests that write nothing are answered. Requests that touch keys changed earlier in the
+ * batch are requeued. Returns true if any remain, with the rows to propose in k->records. */
 bool proposer_decide(struct key_store *store, struct context *c, struct turn *t);
 
-/* The rest of the batch is done. */
+/* Answers the remaining requests of the batch once their rows are decided. */
 void proposer_answer(struct key_store *store, struct turn *t);
 
-/* Records that were left by another proposer, less those of keys that nobody has heard of since tombstones of that time
- * were dropped: they were deleted. What was stamped by a clock so wrong that nobody could show it is stamped again, or
- * nothing could be decided until that time comes. False: this peer cannot write now. */
+/* Prepares an unfinished value in k->records for being proposed again. Drops records that predate the last tombstone
+ * collection and whose key is absent: that key was deleted. Restamps records from a clock far ahead, which would
+ * block all decisions until that time. Returns false if this host cannot write now. */
 bool proposer_adopt(struct proposer *k, struct turn *t);
 
-/* Answers one request that was not done. */
+/* Sends an error response to one request, directly or through the forwarding host. */
 void proposer_fail_one(struct turn *t, uint64_t route, uint64_t correlation, bool forwarded,
                        enum fail_code code, const char *text);
-/* Notes which locks a voter does not want released yet. */
+/* Records which lock releases a voter objects to. */
 void proposer_hear_kept(struct proposer *k, const struct keys_told *told);
 
 #endif

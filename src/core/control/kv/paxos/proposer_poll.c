@@ -4,8 +4,8 @@
 #include "core/control/kv/key_store.h"
 #include "lib/base/mem.h"
 
-/* The last decision, when a majority of the set that is asked has it: nobody needs to tell of it again. 0: there is
- * none. */
+/* The number of this ballot's last value if a majority of the current set has committed it, so that voters need not
+ * return it; otherwise 0. */
 static uint64_t known_number(const struct proposer *k)
 {
     bool settled = ballot_compare(&k->settled, &k->ballot) == 0 && k->settled_set == k->set;
@@ -57,8 +57,8 @@ void proposer_poll_send(struct key_store *store, struct context *c, struct turn 
 {
     struct proposer *k = &store->keeper;
     uint64_t before = effects_wait(t->out, k->token);
-    bool same =
-        k->set == c->catalog.voters.stamp; /* else those who have a vote now had none then */
+    /* Otherwise current voters may not be in this round's set. */
+    bool same = k->set == c->catalog.voters.stamp;
 
     for (const struct member *m = members_first(c->catalog.members); m;
          m = members_next(c->catalog.members, m)) {

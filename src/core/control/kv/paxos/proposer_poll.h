@@ -9,20 +9,19 @@
 struct context;
 struct key_store;
 
-/* Nobody has answered yet; `ask` gets the voter set that it is decided by. */
+/* Resets the vote count for a new round, and puts the current voter set into `request`. */
 void proposer_poll(struct proposer *k, struct context *c, struct turn *t, struct keys_ask *ask);
-/* The question goes to those that have a vote and live, now and when they have come to life while others are waited
- * for. */
+/* Sends the request to the live voters that have not responded, including any that came up during the round. */
 void proposer_poll_send(struct key_store *store, struct context *c, struct turn *t);
-/* Somebody answered: whether it was asked in this phase, and had not answered before. */
+/* Records a response. Returns false if its sender was not asked in this phase, or has responded before. */
 bool proposer_poll_hear(struct proposer *k, const struct incoming *in);
 
 /* More than half of the votes. */
 uint32_t proposer_needed(const struct proposer *k);
-/* The first voter set is agreed on by all that live, and they know as many members: none of them speaks for others that
- * have just come. */
+/* Whether a majority has responded. The first voter set needs all live members, with equal member counts, so that
+ * none decides for members that have just joined. */
 bool proposer_has_enough(const struct proposer *k);
-/* However many answer still. */
+/* Whether the round must fail regardless of the outstanding responses. */
 bool proposer_cannot_succeed(const struct proposer *k);
 
 #endif

@@ -6,7 +6,7 @@
 #include "core/control/kv/paxos/voting.h"
 #include "core/state/journal.h"
 
-#define NAMES_BYTES 256u /* so that the risks always fit into the answer */
+#define NAMES_BYTES 256u /* so that the warning always fits into the response */
 #define RISKS                                                                                      \
     "If the missing voters still run, or start again where they cannot reach this host, they "     \
     "remain a second majority: locks, jobs and services with `partition: quorum` can then run "    \

@@ -13,8 +13,8 @@ struct voter voting_voter(const struct member *m)
     return (struct voter){.node = m->id, .anew = m->row->anew, .store = m->row->store};
 }
 
-/* All members that have decided until now; n 0: it cannot begin yet. A founder that still waits knows that only hosts
- * on their own have decided anything, so it may leave members out. */
+/* The first set has all members that could vote so far; n 0: it cannot be formed yet. A founder that still waits
+ * knows that only single hosts have decided anything, so it may omit members. */
 static void begin_set(const struct context *c, struct voters *ret)
 {
     bool founds = voters_stage(&c->catalog) == FIRST_START_MAY_FOUND;
@@ -38,20 +38,20 @@ static void begin_set(const struct context *c, struct voters *ret)
         ret->n = 0;
 }
 
-/* ---- the next ---- */
+/* ---- the next set ---- */
 
-struct away { /* those that are away for long */
+struct away { /* the voters that have been down for at least away_us */
     uint32_t n, longest;
-    kith_time since_us; /* of the longest */
-    kith_time at_us;    /* when the next one is */
+    kith_time since_us; /* of the voter at index `longest` */
+    kith_time at_us;    /* when the next voter reaches that limit */
 };
 
-/* 0: it lives, or is expected back. */
+/* Returns 0 if the node is alive or restarting. */
 static kith_time away_since(const struct context *c, const struct ulid *node)
 {
     const struct member *m = members_get(c->catalog.members, node);
 
-    if (!m) /* nobody speaks of it any more */
+    if (!m) /* no longer a known member */
         return c->started_ms * KITH_MS;
     return m->state == MEMBER_STATE_ALIVE || m->restarting ? 0 : m->changed_wall_us;
 }
@@ -77,11 +77,11 @@ static struct away count_away(const struct context *c, const struct turn *t,
     return ret;
 }
 
-/* A host that lives, has no vote, and can have one now; NULL: there is none. *at_us is lowered to when there may be. */
+/* Returns a live non-voter that can be added now, or NULL. Lowers *at_us to when one may qualify. */
 static const struct member *find_new(const struct context *c, const struct turn *t,
                                      const struct voters *set, kith_time away_us, kith_time *at_us)
 {
-    /* A set of one can never afford a new voter, and would never grow. */
+    /* In a set of one, the existing voter is never a majority of the enlarged set, so it needs an exception. */
     bool at_once = set->n == 1 || quorum_of(&c->catalog).alive >= (set->n + 1) / 2 + 1;
 
     for (const struct member *m = members_first(c->catalog.members); m;
@@ -105,7 +105,7 @@ static bool resigns(const struct context *c, const struct ulid *node)
     return m && m->row && m->row->resigns;
 }
 
-/* A voter that will never vote again, else one that resigns; set->n: there is none. */
+/* Returns the index of a voter that will never vote again, else of one that resigns, else set->n. */
 static uint32_t find_gone(const struct context *c, const struct voters *set)
 {
     uint32_t resigning = set->n;
@@ -119,7 +119,7 @@ static uint32_t find_gone(const struct context *c, const struct voters *set)
     return resigning;
 }
 
-/* The present set with one voter more or less; n 0: it stays. */
+/* Computes the current set with one voter added or removed; n 0: no change. */
 static void change_set(const struct context *c, const struct turn *t, kith_time away_us,
                        struct voters *ret, kith_time *at_us)
 {
@@ -145,7 +145,8 @@ static void change_set(const struct context *c, const struct turn *t, kith_time 
     }
 }
 
-/* The keeper may be a host that waits for the first set, so any host that has keys and may decide proposes it. */
+/* The usual proposer may itself be waiting for the first set, so any host that has the cluster's keys and may decide
+ * proposes that set. */
 static bool proposes(const struct context *c, const struct turn *t)
 {
     if (ulid_is_zero(&t->post->cluster) || voters_stage(&c->catalog) == FIRST_START_WAITS)
@@ -159,7 +160,7 @@ bool voting_is_due(struct key_store *store, struct context *c, struct turn *t, k
     struct voting *v = &store->voting;
 
     if (!v->looked || t->now_us >= v->at_us || v->next.stamp != c->catalog.voters.stamp) {
-        if (!v->looked) /* somebody who had the same may have no vote any more */
+        if (!v->looked) /* a member with equal digests may have lost its vote */
             memset(v->level, 0, sizeof(v->level));
         v->looked = true;
         v->at_us = KITH_NEVER;
@@ -203,7 +204,7 @@ kith_time voting_resign(struct key_store *store, const struct context *c, const 
     return store->voting.resigning ? until_us : KITH_NEVER;
 }
 
-/* ---- whether everything that was decided is at a majority ---- */
+/* ---- whether a majority has all decided rows ---- */
 
 void voting_hear(struct voting_count *count, const struct keys_told *told)
 {

@@ -5,30 +5,31 @@
  * time. Leaving, rebooting, being forgotten and losing data change neither the set nor the size of its majority. The
  * only exception is the operator's override (voters_reset.h). test/sim/test_voter_model checks the rule.
  *
- * The keeper proposes, in this order, to
+ * The proposer tries, in this order, to
  *
  *     remove   a voter that was forgotten or lost its data, since it can never vote again
  *     remove   a voter that resigns (`kith leave`), unless it is the last one. A shutdown is not a resignation
  *     add      a live host that has no vote, up to VOTERS_MAX. Immediately, if the others would still be a majority
  *              without it or the set has one voter; else after it has been alive for VOTING_AWAY
- *     remove   a voter that has been away for VOTING_AWAY, if the cluster can then lose one more host: two of an odd
+ *     remove   a voter that has been down for VOTING_AWAY, if the cluster can then lose one more host: two of an odd
  *              set, or one of an even set. So one dead voter of three, or of two, stays and helps when it returns
  *
  * A new set is decided like any other value (proposer.h), by a majority of the previous set, and differs from it by one
  * host. Two majorities never make conflicting decisions, for these reasons:
  *
- * 1. Any two majorities of one set share a host, so a read from a majority finds what a majority has held. So of two
- *    proposed successors of a set, only one is decided. It is the last decision of that set, since any later reader
+ * 1. Any two majorities of one set share a host, so a prepare finds any value that a majority has accepted. So of two
+ *    proposed successors of a set, only one is decided. It is the last decision of that set, since any later proposer
  *    finds it, completes it, and uses the new set from then on.
  * 2. Every request names its set. A member that knows a later set refuses the request and returns that set, and it
  *    remembers the set across restarts. A member without a vote does not respond. So a proposer with an earlier set,
- *    which needs a majority of that set, reaches a member that holds or knows the later one, and starts again with it.
- * 3. Majorities of two sets that differ by one host also share a host. So the first read with the new set finds the
- *    value that the old set held last.
+ *    which needs a majority of that set, reaches a member that has accepted or committed the later one, and starts
+ *    again with it.
+ * 3. Majorities of two sets that differ by one host also share a host. So the first prepare with the new set finds the
+ *    value that the old set accepted last.
  * 4. That is not true of sets that differ by two hosts. So a set changes only when a majority of it has all rows that
  *    earlier sets decided. Members report digests of these rows in STATE_DIGESTS parts. Each part must have been equal
- *    on a majority at some time since the set began and since a member last came or went. Rows reach every host anyway;
- *    this rule waits until they have.
+ *    on a majority at some time since the set began and since the membership last changed. Rows reach every host
+ *    anyway; this rule waits until they have.
  *
  * Source: Lamport, "Paxos Made Simple" (2001), section 3, where the next set of acceptors is itself decided, with no
  * decision running ahead of it. If a set is used before it is decided, as in Raft, single-server changes need more than
@@ -45,46 +46,48 @@
 #include "core/state/state.h"
 #include "core/state/turn.h"
 
-/* Away for so long, as seen by the peer that decides: longer than a large server takes to start anew or a host to be
- * upgraded, and shorter than the time in which one host after the other is usually replaced. */
-#define VOTING_AWAY   (15 * KITH_MIN)
-#define VOTING_AGAIN  (500 * KITH_MS) /* when a change could not be decided */
-#define VOTING_TIME   (1 * KITH_SEC)  /* for each round of it: requests wait meanwhile */
+/* How long a voter must be down, as seen by the proposer, before it is removed. Longer than a reboot of a large
+ * server or an upgrade, and shorter than the usual interval when hosts are replaced one by one. */
+#define VOTING_AWAY  (15 * KITH_MIN)
+#define VOTING_AGAIN (500 * KITH_MS) /* after a change could not be decided */
+/* For each round of a change; short, since requests wait meanwhile. */
+#define VOTING_TIME   (1 * KITH_SEC)
 #define VOTING_RESIGN (10 * KITH_SEC) /* `kith leave` waits at most this long to be removed */
 
 struct context;
 struct key_store;
 struct keys_told;
 
-struct voting {         /* a zeroed one is valid */
+struct voting {         /* valid when zeroed */
     kith_time away_us;  /* 0: VOTING_AWAY */
-    bool looked;        /* no member has changed since */
-    kith_time at_us;    /* when it is looked at again; KITH_NEVER: `next` can be asked for now */
-    struct voters next; /* what is wanted after the set of this stamp; n 0: nothing */
-    uint64_t level_of;  /* stamp of the set that `level` is about */
+    bool looked;        /* no member has changed since `next` was computed */
+    kith_time at_us;    /* when to recompute `next`; KITH_NEVER: it can be proposed now */
+    struct voters next; /* the desired successor of the set with this stamp; n 0: no change */
+    uint64_t level_of;  /* stamp of the set that `in_sync` refers to */
     bool level[STATE_DIGESTS];
-    enum first_start_stage stage; /* when it was last checked */
+    enum first_start_stage stage; /* as of the last check */
     bool resigning;               /* the daemon must not exit yet */
 };
 
-/* Whether this peer is to ask for a change now; *at_us is lowered to when to come again. */
+/* Whether this host should propose a change of the set now. Lowers *at_us to when to call again. */
 bool voting_is_due(struct key_store *store, struct context *c, struct turn *t, kith_time *at_us);
 
-/* Notices that the first start has advanced, which no row reports. */
+/* Detects that the cluster's first start has reached another stage, which no row reports. */
 void voting_follow_stage(struct key_store *store, struct context *c);
 /* Updates `resigning`. Returns when to call it again. */
 kith_time voting_resign(struct key_store *store, const struct context *c, const struct turn *t);
 /* The entry for a member that has a row. */
 struct voter voting_voter(const struct member *m);
 
-/* Answers to read, this peer's own first; `mem` is the proposer's. */
+/* Compares the digests in the prepare responses. This host's own response must come first. */
 struct voting_count {
     uint64_t own[STATE_DIGESTS];
-    uint32_t same[STATE_DIGESTS]; /* members that have the same as this one, itself among them */
+    uint32_t same[STATE_DIGESTS]; /* members whose digest equals this host's, including this host */
 };
 void voting_hear(struct voting_count *count, const struct keys_told *told);
 
-/* What a majority is to hold, after `needed` or more have answered, in mem. False: it cannot be yet. */
+/* Drafts the record of the next set, in mem. Returns false if no change is due, or some digest has not yet been
+ * equal on `needed` members. */
 bool voting_draft(struct key_store *store, struct context *c, struct turn *t,
                   const struct voting_count *count, uint32_t needed, struct arena *mem,
                   struct bytes *ret);
