@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-/* 0, or one more than the trial that had the request. */
+/* The 1-based index of the canary that served the request, or 0 for the baseline. */
 static uint32_t arm_of(const struct mesh_service *s, const struct request *r)
 {
     if (r->trial)
@@ -16,7 +16,7 @@ static uint32_t arm_of(const struct mesh_service *s, const struct request *r)
     return 0;
 }
 
-/* One request that took a minute is no slow version. */
+/* Caps the sample, so that a single outlier cannot make a version appear slow. */
 static uint64_t counted_us(const struct mesh_service *s, const struct request *r)
 {
     uint64_t most_us = CANARY_SLOWEST * s->numbers.typical_us;

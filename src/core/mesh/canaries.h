@@ -17,9 +17,9 @@
 
 void canaries_note(struct mesh_service *s, const struct request *r);
 void canaries_evaluate(struct mesh_service *s);
-/* The first one had enough requests to be judged, and was not withdrawn. */
+/* True if the first canary has had enough requests to be evaluated, and no canary is withdrawn. */
 bool canaries_is_healthy(const struct mesh_service *s);
-/* A window is over (canary_analysis.h). */
+/* Decays the counters at the end of a window (arm_decay()). */
 void canaries_fade(struct mesh_service *s);
 
 #endif

@@ -15,7 +15,7 @@ static bool is_certain(const struct mesh_arm *arm, const struct mesh_arm *beside
     uint64_t apart = arm_errors_ppm(arm) - arm_errors_ppm(beside);
     uint64_t weight = (uint64_t)arm->requests * beside->requests / all;
 
-    if (weight > PPM) /* enough for anything */
+    if (weight > PPM) /* prevents overflow; such a sample is large enough anyway */
         weight = PPM;
     return apart * apart * weight >= (uint64_t)ARM_SURE * ARM_SURE * of_all * (PPM - of_all);
 }
@@ -42,7 +42,7 @@ void arm_fade(struct mesh_arm *arm)
 
 /* ---- rolling updates ---- */
 
-/* One that failed is nothing to compare the next one with. */
+/* A version that failed does not become the baseline for the next. */
 void rollouts_take(struct mesh_rollout *r, const struct ulid *version)
 {
     if (ulid_equal(&r->version, version))

@@ -3,7 +3,7 @@
 #include "lib/base/isqrt.h"
 
 #define WHOLE     UINT64_C(1000)
-#define COUNT_MAX 4000000u /* more than a host can have open; products of it fit */
+#define COUNT_MAX 4000000u /* more requests than a host can have open; prevents overflow */
 #define RATIO_MAX (100000 * WHOLE)
 
 static uint64_t smaller(uint64_t a, uint64_t b)
@@ -44,8 +44,8 @@ struct span {
     uint64_t busy, capacity; /* means, in thousandths of an instance */
     uint64_t completed;
     int64_t growth; /* of the queue */
-    bool open;      /* some request was */
-    bool full;      /* all endpoints were, and they were the same ones throughout */
+    bool open;      /* at least one request was open */
+    bool full;      /* all endpoints were saturated, and their number was constant */
 };
 
 static struct span span_of(const struct concurrency *c, uint32_t at_once, uint32_t now_ms,
@@ -114,7 +114,7 @@ struct concurrency_load concurrency_load(const struct concurrency *c, uint32_t a
     struct concurrency_load ret =
         load_of(&window, is_standing(c, &window) ? WHOLE * 3 / 2 : arrival_ratio(&window), open);
 
-    /* Queues also come and go by chance. */
+    /* Ignore growth that is within the noise. */
     if (recent.growth > 2 * (int64_t)isqrt(recent.completed + 1)) {
         struct concurrency_load sudden = load_of(&recent, arrival_ratio(&recent), open);
 

@@ -10,7 +10,7 @@ struct search {
     void *arg;
     struct mesh_service **list;
     uint32_t count;
-    uint32_t shown;     /* the first so many are in mesh.services */
+    uint32_t shown;     /* length of the prefix of `list` that is in mesh.services */
     struct buf message; /* of the last refusal */
 };
 

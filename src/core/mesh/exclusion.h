@@ -2,8 +2,8 @@
 #define KITH_MESH_EXCLUSION_H
 /*
  * HAProxy accepts or refuses its configuration as a whole. After a refusal, the services that cause it are found by
- * bisection and moved to mesh.excluded, so that the others go on. The search does not depend on the wording of the
- * messages. An excluded service is tried again when its mesh settings change (mesh_take()).
+ * bisection and moved to mesh.excluded, so that the others keep working. The search does not depend on the wording of
+ * the messages. An excluded service is tried again when its mesh settings change (mesh_apply_lookup()).
  */
 #include "core/mesh/mesh.h"
 
@@ -18,10 +18,10 @@ enum exclusion_verdict {
 /* Checks the configuration of mesh.services as they are during the call. With a refusal it appends the message. */
 typedef enum exclusion_verdict exclusion_check(void *arg, struct buf *message);
 
-/* Returns how many it has excluded: none if the configuration is accepted, or is refused without any service. */
+/* Returns the number of services excluded: 0 if the configuration is accepted, or is refused even without services. */
 uint32_t exclusion_search(struct mesh *m, exclusion_check *check, void *arg);
 
-/* Puts all excluded services back, for another version of HAProxy. */
+/* Restores all excluded services, to retry them with another version of HAProxy. */
 void exclusion_clear(struct mesh *m);
 
 #endif

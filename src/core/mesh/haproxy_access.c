@@ -4,9 +4,10 @@
 
 #include <string.h>
 
-#define NOBODY "_" /* the caller is not known */
+#define NOBODY "_"
 
-/* A service, or the ingress, whose name begins with an underscore. An earlier release stored any text. */
+/* A service name, or the ingress, whose name begins with an underscore. Stored names may be arbitrary, because an
+ * earlier release did not validate them. */
 static bool is_caller(struct bytes name)
 {
     return label_ok(name.len && name.data[0] == '_' ? bytes_of(name.data + 1, name.len - 1) : name);
@@ -48,7 +49,8 @@ void haproxy_allowed(struct buf *out, const struct mesh *m)
     TREE_FOREACH (s, mesh_services, (struct mesh_services *)(uintptr_t)&m->services) {
         if (!s->spec.allow_n)
             continue;
-        for (uint32_t i = 0; i < s->callers_n; i++) { /* a line for each: HAProxy's have bounds */
+        /* One line each, because HAProxy limits line length. */
+        for (uint32_t i = 0; i < s->callers_n; i++) {
             if (is_caller(s->callers[i].key))
                 buf_printf(out, "  acl may." BYTES_FMT " var(sess.as) -m str " BYTES_FMT "\n",
                            BYTES_ARG(s->name), BYTES_ARG(s->callers[i].key));

@@ -7,9 +7,9 @@
  */
 #include "core/mesh/mesh.h"
 
-/* In the service's frontend. */
+/* Writes the rules of a service's frontend that identify the caller, and reject unknown ones if `allow` is set. */
 void haproxy_callers(struct buf *out, const struct mesh_service *s);
-/* Where other hosts come in. */
+/* Writes the rules that check the caller in the frontend for other hosts. */
 void haproxy_allowed(struct buf *out, const struct mesh *m);
 
 #endif

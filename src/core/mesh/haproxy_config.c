@@ -11,20 +11,20 @@
 
 #include <string.h>
 
-/* Connections may be idle for so long: nobody else closes them, so what hangs is ended by the kernel's keep-alives. */
+/* Idle connections are practically never closed. TCP keep-alives detect dead ones. */
 #define IDLE "24h"
 
-/* A worker that was replaced stays for as long as somebody is connected to it, with all its memory: so many at most. */
+/* An old worker keeps all its memory while it has connections. This bounds the number of old workers. */
 #define SURVIVES "200"
 
-/* A client's connection of HTTP without a request; so long a former worker stays at least. */
+/* For idle HTTP client connections. These keep an old worker alive for as long. */
 #define KEPT "5m"
 
-/* A connection to another host is there when its certificates were checked, which takes long where many wait for a
- * processor: whatever is given up is work for nothing, and more of it. */
+/* Includes the TLS handshake with another host, which is slow under CPU pressure. A shorter timeout would waste that
+ * work, and add retries. */
 #define CONNECT "3s"
 
-/* How long a request waits for an endpoint that has as many as it may have. */
+/* How long a request waits for an endpoint that is at its concurrency limit. */
 #define QUEUE "100ms"
 
 /* All headers of a message have to fit into one buffer. The reserve is for those that the ingress adds.
@@ -73,7 +73,7 @@ void haproxy_server_options(struct buf *out, const struct mesh *m, const struct 
     buf_printf(out, " id %u", (unsigned)server->number);
 }
 
-/* ---- the parts of the file ---- */
+/* ---- sections of the file ---- */
 
 static void write_global(struct buf *out, const struct mesh *m, const struct haproxy_setup *setup)
 {
@@ -123,7 +123,7 @@ static void write_fallback(struct buf *out, const struct mesh *m, const struct m
     const struct mesh_spec *spec = &s->spec;
     struct buf none = {0};
 
-    /* A worker that was replaced has no server any more, whoever is there. */
+    /* Excludes old workers, whose server lists are out of date. */
     buf_printf(&none, "{ nbsrv(" BYTES_FMT ") eq 0 } !{ stopping }", BYTES_ARG(s->name));
     const struct mesh_service *other = spec->fallback.len ? mesh_find(m, spec->fallback) : NULL;
 
@@ -132,7 +132,8 @@ static void write_fallback(struct buf *out, const struct mesh *m, const struct m
                    buf_cstr(&none));
     haproxy_stale_rules(out, s, buf_cstr(&none));
     if (spec->answer.status && spec->kind == MESH_KIND_HTTP) {
-        /* `return` would come before what is kept; the other is for all that HAProxy answers itself. */
+        /* `http-request return` would take precedence over the stale cache. `http-error` only replaces the responses
+         * that HAProxy generates. */
         buf_printf(out, "  http-%s status %u", spec->answer.stale_ms ? "error" : "request return",
                    spec->answer.status);
         write_body(out, &spec->answer);
@@ -143,7 +144,7 @@ static void write_fallback(struct buf *out, const struct mesh *m, const struct m
     buf_deinit(&none);
 }
 
-/* A trial is another service, or endpoints of this one. */
+/* A canary is either another service, or tagged endpoints of this one. */
 static void write_trials(struct buf *out, const struct mesh *m, const struct mesh_service *s)
 {
     uint32_t below = 0;
@@ -166,8 +167,8 @@ static void write_trials(struct buf *out, const struct mesh *m, const struct mes
     }
 }
 
-/* A worker that was replaced hears of no server that comes or goes, and has its clients' connections until each has had
- * one more answer. What they ask for goes to the worker that listens there now. */
+/* After a reload the old worker gets no server updates, but keeps each client connection until one more response.
+ * These backends forward such requests to the new worker, at the original destination address. */
 #define AGAIN_WAYS                                                                                 \
     "backend .again.http\n  mode http\n  server here 0.0.0.0\n"                                    \
     "backend .again.http2\n  mode http\n  server here 0.0.0.0 proto h2\n"
@@ -180,7 +181,8 @@ static void write_frontend(struct buf *out, const struct mesh *m, const struct m
 {
     bool http = s->spec.kind == MESH_KIND_HTTP;
 
-    /* Not by the backend's name: `show stat NAME` would be about the first of the two. */
+    /* The trailing colon distinguishes the frontend from the backend: `show stat NAME` would select the first of the
+     * two. */
     buf_printf(out, "frontend " BYTES_FMT ":\n  bind " BYTES_FMT "\n  mode %s\n",
                BYTES_ARG(s->name), BYTES_ARG(s->address), http ? "http" : "tcp");
     haproxy_callers(out, s);
@@ -232,7 +234,7 @@ static void write_balance(struct buf *out, const struct mesh_spec *spec)
     }
 }
 
-/* Only what may be asked twice is, once it may have reached a server (RFC 9110, 9.2.2). */
+/* Once a request may have reached a server, it is retried only if its method is idempotent (RFC 9110, 9.2.2). */
 #define RETRIES                                                                                    \
     "  retry-on conn-failure empty-response 502 503 504\n"                                         \
     "  http-request disable-l7-retry unless { method GET HEAD OPTIONS TRACE PUT DELETE }\n"
@@ -267,7 +269,7 @@ static void write_backend(struct buf *out, const struct mesh *m, struct mesh_ser
     }
 }
 
-/* What the file has not, nobody has to delete. */
+/* Records that HAProxy has the state just written. Servers omitted from the file need no deletion. */
 static void note(struct mesh_service *s)
 {
     for (uint32_t i = 0; i < s->servers_n; i++) {
@@ -290,8 +292,8 @@ static bool is_known(const struct mesh *m, struct bytes frontend)
     if (bytes_equal_str(frontend, MESH_RELAY_ENTRY))
         return m->relay.on;
     if (!frontend.len || frontend.data[0] == '.')
-        return true; /* it comes with others, or by this host's own settings */
-    frontend.len--;  /* see write_frontend() */
+        return true; /* an internal frontend, implied by others or by local settings */
+    frontend.len--;  /* the trailing colon: see write_frontend() */
     return mesh_find(m, frontend) != NULL;
 }
 

@@ -11,34 +11,34 @@
 #include "core/mesh/mesh.h"
 #include "lib/base/buf.h"
 
-/* How long an answer of HTTP may take to begin, and be silent: longer than any long poll, and than the pauses in which
- * streams of events show that they live. */
+/* The default timeout for the start of an HTTP response, and for pauses within it. It is longer than any long poll,
+ * and than the keep-alive interval of event streams. */
 #define HAPROXY_ANSWER_MS (15u * 60 * 1000)
 
 #define HAPROXY_FILE "haproxy.cfg"
 
-/* Each worker takes commands at a socket of its own: while one replaces another both listen. */
+/* Each worker has its own admin socket, because the old and the new worker both listen during a reload. */
 #define HAPROXY_SOCKET     "admin-%u.sock"
-#define HAPROXY_SOCKET_MAX 24 /* bytes of its name, with the zero */
+#define HAPROXY_SOCKET_MAX 24 /* size of that name, including the NUL */
 
 struct haproxy_setup {
-    unsigned socket;  /* its number */
-    const char *user; /* what its worker becomes; NULL: it stays what it is */
-    const char *log;  /* the datagram socket at which requests are told; NULL: they are not */
+    unsigned socket;  /* the number in HAPROXY_SOCKET */
+    const char *user; /* the worker switches to this user; NULL: no switch */
+    const char *log;  /* datagram socket for the request log; NULL: no log */
     struct haproxy_entry entry;
 };
 
-/* All of it, as it is now; from then on HAProxy is taken to have it. */
+/* Writes the whole configuration, and marks the state in `m` as applied to HAProxy. */
 void haproxy_config(struct buf *out, struct mesh *m, const struct haproxy_setup *setup);
 
-/* A file that was written by a former daemon has nothing that is not known here: no service, and no way in from other
- * hosts or clusters. */
+/* True if `m` has everything in a previous daemon's configuration file: all its services, and its frontends for
+ * other hosts and clusters. */
 bool haproxy_config_covers(const struct mesh *m, struct bytes former);
 
-/* BACKEND/SERVER, where the backend is SERVICE, or SERVICE.2 for its second trial. */
+/* Writes BACKEND/SERVER. The backend is SERVICE, or SERVICE.N for its Nth canary. */
 void haproxy_server(struct buf *out, const struct mesh_service *s,
                     const struct mesh_server *server);
-/* What stands behind a server's name, but for its weight and limit. */
+/* Writes a server's address and options, except for its weight and maxconn. */
 void haproxy_server_options(struct buf *out, const struct mesh *m, const struct mesh_service *s,
                             const struct mesh_server *server);
 

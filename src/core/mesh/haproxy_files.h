@@ -12,12 +12,12 @@ struct haproxy_file {
 };
 
 struct haproxy_files {
-    struct haproxy_file *list; /* with room for all that are added */
+    struct haproxy_file *list; /* the caller allocates enough entries */
     uint32_t n;
-    struct arena *mem; /* where names and texts are copied to */
+    struct arena *mem; /* holds the copies of names and contents */
 };
 
-/* Takes the text out of `text`, which is wiped: it may be a key. */
+/* Copies `text`, and then wipes and empties it, because it may contain a key. */
 void haproxy_files_add(struct haproxy_files *f, const char *name, struct buf *text);
 
 #endif

@@ -11,9 +11,9 @@
 
 #define HAPROXY_TRUSTED "trusted.list"
 
-/* The content of that file. */
+/* Writes the content of HAPROXY_TRUSTED. */
 void haproxy_forwarded_list(struct buf *out, const struct bytes *ranges, uint32_t n);
-/* The rules for the frontend. `trusts`: the file is not empty. */
+/* Writes the rules for the frontend. `has_trusted`: HAPROXY_TRUSTED is not empty. */
 void haproxy_forwarded_rules(struct buf *out, bool trusts);
 
 #endif

@@ -1,11 +1,11 @@
 #include "core/mesh/haproxy_hold.h"
 
-#define LOOK_MS 20 /* whether somebody can answer by now */
+#define LOOK_MS 20 /* interval of the check for an available server */
 #define SINCE   "kith-held-since"
 
-/* HAProxy ends what it runs for a client that goes away without a word to it: so a place is free again by itself. A
- * worker that is replaced hands on what it holds, with a header that says since when: else who reads its file often
- * would hold a request for ever. */
+/* HAProxy aborts the script without notice when the client disconnects, so the entries of `taken` have an expiry
+ * time. On a reload the old worker forwards its held requests with their start time in a header. Otherwise frequent
+ * reloads could hold a request forever. */
 static const char LUA[] =
     "-- Written by kithd: do not change it.\n"
     "local taken = {}\n"
@@ -57,7 +57,7 @@ void haproxy_hold_global(struct buf *out, const struct mesh *m)
                 "  lua-load " HAPROXY_HOLD "\n  .endif\n");
 }
 
-/* For connections as for requests, see haproxy_config.c. */
+/* The TCP counterpart of HANDOFF_BACKENDS in haproxy_config.c. */
 void haproxy_hold_ways(struct buf *out, const struct mesh *m)
 {
     if (any(m))
@@ -73,7 +73,7 @@ void haproxy_hold_rules(struct buf *out, const struct mesh_service *s)
         return;
     buf_printf(&none, "{ nbsrv(" BYTES_FMT ") eq 0 }", BYTES_ARG(s->name));
     buf_str(out, "  .if feature(LUA)\n");
-    if (!http) /* Lua may wait for so long */
+    if (!http) /* inspect-delay limits how long the Lua action may wait */
         buf_printf(out, "  tcp-request inspect-delay %ds\n", HAPROXY_HOLD_S + 1);
     buf_printf(out, "  %s lua.kith_hold " BYTES_FMT " %d %d if %s\n  .endif\n",
                http ? "http-request" : "tcp-request content", BYTES_ARG(s->name), HAPROXY_HOLD_MOST,

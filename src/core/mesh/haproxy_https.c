@@ -15,7 +15,7 @@ struct mesh_certificate {
     TREE_ENTRY(mesh_certificate) by_id;
     struct ulid id;
     struct buf name, file, pem;
-    struct buf refusal; /* not empty: it is left out */
+    struct buf refusal; /* if not empty, the certificate is excluded */
     enum loaded loaded;
     bool seen;
 };
@@ -55,7 +55,7 @@ void haproxy_https_deinit(struct mesh_https *h)
     buf_deinit(&h->challenges);
 }
 
-/* ---- what the peer sends ---- */
+/* ---- updates from the state machine ---- */
 
 static void take_one(struct mesh_https *h, const struct served_certificate *given)
 {
@@ -81,7 +81,7 @@ static void take_one(struct mesh_https *h, const struct served_certificate *give
     h->pending = true;
 }
 
-/* True: the text is another one. */
+/* Returns true if the content has changed. */
 static bool replace(struct buf *held, struct bytes text)
 {
     if (bytes_equal(buf_bytes(held), text))
@@ -132,7 +132,8 @@ bool haproxy_https_any(const struct mesh_https *h)
 
 /* ---- the configuration ---- */
 
-/* The pattern is strict because the token is echoed. Other names reach their service, which may have its own client. */
+/* The pattern is strict because the token is echoed. Challenges for other names reach their service, which may have
+ * its own ACME client. */
 void haproxy_https_challenge(struct buf *out, const struct mesh_https *h)
 {
     if (!h->challenges.len)

@@ -1,13 +1,14 @@
 #ifndef KITH_MESH_HAPROXY_HTTPS_H
 #define KITH_MESH_HAPROXY_HTTPS_H
 /*
- * The cluster's certificates in this host's HAProxy, the answer to the CA's HTTP challenge, and the redirect to HTTPS.
+ * The cluster's certificates in this host's HAProxy, the response to the ACME HTTP challenge, and the redirect to
+ * HTTPS.
  *
  * A certificate is served only for the name that it was given for, whatever other names it has. A new or renewed one is
- * loaded by commands. The first one, and a removal, need a reload.
+ * loaded by runtime commands. The first one, and a removal, need a reload.
  *
- * The answer to a challenge is its token and the thumbprint of the account key (RFC 8555, 8.3). So a host needs to know
- * nothing about an order.
+ * The response to a challenge is its token and the thumbprint of the account key (RFC 8555, 8.3). So a host needs to
+ * know nothing about an order.
  */
 #include "core/mesh/haproxy_files.h"
 #include "core/wire/gen/https.h"
@@ -21,17 +22,17 @@
 struct mesh_certificate;
 TREE_HEAD(mesh_certificates, mesh_certificate);
 
-struct mesh_https { /* a zeroed one is valid and empty */
+struct mesh_https { /* valid and empty when zeroed */
     struct mesh_certificates certificates;
     uint32_t count, refused;
-    struct buf thumbprint, challenges; /* the names, one per line */
+    struct buf thumbprint, challenges; /* `challenges` lists host names, one per line */
     bool configured;                   /* HAProxy's configuration has HAPROXY_CERTIFICATES */
-    bool pending;                      /* HAProxy may lack one of them */
+    bool pending;                      /* HAProxy may lack a certificate */
 };
 
 void haproxy_https_deinit(struct mesh_https *h);
 
-/* True: the configuration has to be written again. */
+/* Replaces the certificates and challenges. Returns true if HAProxy needs a reload. */
 bool haproxy_https_take(struct mesh_https *h, const struct effect_certificates *e);
 /* Whether there is a certificate to serve. */
 bool haproxy_https_any(const struct mesh_https *h);
@@ -42,13 +43,13 @@ void haproxy_https_location(struct buf *out, struct bytes port);
 
 uint32_t haproxy_https_files_most(const struct mesh_https *h);
 void haproxy_https_files(struct haproxy_files *f, struct mesh_https *h);
-/* Appends the commands for what has changed since. They contain keys. */
+/* Appends the runtime commands for new and renewed certificates. They contain private keys. */
 void haproxy_https_steps(struct buf *out, struct mesh_https *h);
 
-/* HAProxy refused its configuration with this message. True: it names a certificate, which is left out until it is
- * replaced. */
+/* Call it with HAProxy's error for a refused configuration. Returns true if the error names a certificate, which is
+ * then excluded until it is replaced. */
 bool haproxy_https_blame(struct mesh_https *h, const char *problem);
-/* About the first that is left out; empty: none is. */
+/* The error message for the first excluded certificate; empty if there is none. */
 struct bytes haproxy_https_refusal(const struct mesh_https *h);
 
 #endif

@@ -87,7 +87,7 @@ bool haproxy_entry_is_https(const char *address)
     return bytes_starts(bytes_str(address), bytes_str(HTTPS));
 }
 
-/* HAProxy refuses the whole file for a certificate that it cannot use. */
+/* An https address needs a usable certificate. Otherwise HAProxy would refuse the whole file. */
 static bool is_open(const struct haproxy_entry *entry, uint32_t i)
 {
     return entry->certificates || entry->managed || !haproxy_entry_is_https(entry->addresses[i]);
@@ -134,7 +134,7 @@ static void write_binds(struct buf *out, const struct haproxy_entry *entry)
     }
 }
 
-/* The port at which the cluster's certificates are served; empty: they are not. */
+/* The port at which the cluster's certificates are served; empty if there is none. */
 static struct bytes managed_port(const struct haproxy_entry *entry)
 {
     for (uint32_t i = 0; entry->managed && i < entry->addresses_n; i++) {
@@ -206,7 +206,7 @@ static struct bytes route_path(const struct mesh_service *s)
     return path;
 }
 
-/* Of one host name the longest path first. */
+/* Longest path first, so that the most specific route of a host name wins. */
 static int by_path(const void *a, const void *b)
 {
     const struct mesh_service *x = *(const struct mesh_service *const *)a,
@@ -217,7 +217,7 @@ static int by_path(const void *a, const void *b)
     return bytes_compare(x->name, y->name);
 }
 
-/* At the address by which it is known there that the call is from outside. */
+/* The caller entry whose address identifies requests from the ingress, or NULL. */
 static const struct pair *outside(const struct mesh_service *s)
 {
     for (uint32_t i = 0; i < s->callers_n && s->spec.host.len; i++) {
@@ -275,7 +275,7 @@ static void write_way(struct buf *out, const struct mesh_service *s, struct byte
                "  use_backend " HAPROXY_INGRESS_BACKEND BYTES_FMT
                " if { var(txn.name) -i -m str -- " BYTES_FMT " }",
                BYTES_ARG(s->name), BYTES_ARG(name));
-    if (path.len) { /* /shop and what is below it, not /shops */
+    if (path.len) { /* matches /shop and /shop/..., but not /shops */
         buf_printf(&prefix, BYTES_FMT "/", BYTES_ARG(path));
         buf_str(out, " { path,concat(/) -m beg ");
         haproxy_quote(out, buf_bytes(&prefix));

@@ -16,30 +16,31 @@
 struct haproxy_entry {
     const char *const *addresses; /* ADDR:PORT, or https://ADDR:PORT */
     uint32_t addresses_n;
-    const char *
-        certificates; /* PEM with the key in it, or a directory of such; NULL: none that are usable */
-    bool managed;     /* the cluster has certificates for it (haproxy_https.h) */
-    bool v6only;      /* an IPv6 address does not accept IPv4 */
+    /* A PEM file that includes the key, or a directory of such files. NULL if there is no usable one. */
+    const char *certificates;
+    bool managed; /* the cluster manages certificates (haproxy_https.h) */
+    bool v6only;  /* an IPv6 address does not accept IPv4 */
 };
 
-/* ADDR:PORT of one of its addresses. */
+/* Returns the ADDR:PORT part of a listen address. */
 const char *haproxy_entry_socket(const char *address);
 bool haproxy_entry_is_https(const char *address);
 
-/* Takes the peer's settings. True: the configuration has to be written again. */
+/* Applies the settings from the state machine. Returns true if HAProxy needs a reload. */
 bool haproxy_ingress_take(struct mesh_ingress *in, const struct effect_ingress *e, int64_t now_s);
 
-/* Its parts of the configuration. Without certificates the https addresses are left out. */
+/* These write the ingress's parts of the configuration. Without certificates the https addresses are omitted. */
 void haproxy_ingress_global(struct buf *out, const struct haproxy_entry *entry);
 void haproxy_entry(struct buf *out, struct mesh *m, const struct haproxy_entry *entry);
 
-/* Adds the files that these name, at most HAPROXY_INGRESS_FILES. */
+/* haproxy_ingress_files() adds at most this many files. */
 #define HAPROXY_INGRESS_FILES 2
 void haproxy_ingress_files(struct haproxy_files *f, struct mesh_ingress *in);
 /* Appends the command that updates the health URL, if one is needed. */
 void haproxy_ingress_steps(struct buf *out, struct mesh_ingress *in);
 
-/* The `bind` lines of the ingress in a configuration, and whether these have ADDR:PORT. */
+/* The first function extracts the ingress's `bind` lines from a configuration. The second searches them for
+ * ADDR:PORT. */
 struct bytes haproxy_ingress_binds(struct bytes config);
 bool haproxy_ingress_has(struct bytes binds, const char *socket);
 

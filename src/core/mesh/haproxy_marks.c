@@ -1,6 +1,6 @@
 #include "core/mesh/haproxy_marks.h"
 
-/* NAME, or NAME.2 for its second trial; as names of backends are. */
+/* NAME, or NAME.N for the Nth canary, like the names of backends. */
 static void write_key(struct buf *out, const struct mesh_service *s, uint32_t trial)
 {
     buf_append(out, s->name.data, s->name.len);

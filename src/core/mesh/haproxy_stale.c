@@ -1,6 +1,6 @@
 #include "core/mesh/haproxy_stale.h"
 
-#define NEVER ".never" /* nothing is ever stored there */
+#define NEVER ".never"
 
 #define CONTROL_LINES 4 /* a response with more Cache-Control headers is not stored */
 
@@ -43,9 +43,9 @@ void haproxy_stale_ways(struct buf *out, const struct mesh *m)
     }
 }
 
-/* Of whom it is to be: with a cookie, or a query that is no part of the address, as Elasticsearch's clients send. What
- * somebody asks for when he reloads a page is to be new, if it can be. Who says nothing of compression may be unable to
- * read it, though HAProxy takes it that he can. */
+/* txn.own marks client-specific requests: those with a cookie, or a body (Elasticsearch clients send queries that
+ * way). The Cache-Control and Pragma headers of a page reload are removed only while no server is available. A
+ * client without Accept-Encoding may be unable to decompress, although HAProxy assumes that it can. */
 #define USE                                                                                         \
     "  http-request set-var(txn.own) bool(true) if { req.hdr(cookie) -m found } || "                \
     "{ req.hdr_val(content-length) gt 0 } || { req.hdr(transfer-encoding) -m found }\n"             \
@@ -56,8 +56,9 @@ void haproxy_stale_ways(struct buf *out, const struct mesh *m)
     "  http-request cache-use " BYTES_FMT " if !{ var(txn.own) -m found } %s\n"                     \
     "  http-request cache-use " NEVER " unless %s\n"
 
-/* By what its answer says it may be used for some seconds, or not at all: it gets our time while it is stored. What is
- * compressed is so for some only, also where the server does not say it (nginx without gzip_vary). */
+/* A response's own Cache-Control may allow only seconds or no reuse, so it is replaced with the `stale` duration for
+ * storing, and then restored. Compressed responses get a Vary header if the server omitted it (nginx without
+ * gzip_vary). */
 #define KEEPS                                                                                      \
     "  http-response set-var(txn.keeps) bool(true) if !{ var(txn.own) -m found } "                 \
     "!{ res.hdr(set-cookie) -m found } !{ res.hdr(cache-control) -i -m sub no-store private } "    \
@@ -73,7 +74,7 @@ void haproxy_stale_ways(struct buf *out, const struct mesh *m)
 #define RESTORE                                                                                    \
     "  http-response add-header cache-control %%[var(txn.control%d)] if { var(txn.control%d) -m found }\n"
 
-/* RFC 9111, 4.2.4: who gets it is to know. */
+/* Marks the response as stale for the client (RFC 9111, 4.2.4). */
 #define TELL                                                                                       \
     "  http-after-response set-header cache-control no-cache if { res.hdr(age) -m found } %s\n"    \
     "  http-after-response set-header warning \"110 - \\\"Response is Stale\\\"\" if "             \

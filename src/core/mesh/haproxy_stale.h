@@ -12,10 +12,10 @@
 #include "core/mesh/mesh.h"
 
 #define HAPROXY_STALE_MB                                                                           \
-    8 /* of each such service; answers of more than 1/16 of that are not kept */
+    8 /* Cache size per service. Responses larger than 1/16 of it are not stored. */
 
-/* Parts of HAProxy's file: sections of their own, and the rules of a service's frontend, where `none` is the condition
- * that nobody can answer. Nothing for services that do not want it. */
+/* These write the cache sections, and the rules of a service's frontend. `no_servers` is the ACL condition that no
+ * endpoint is available. They write nothing for services without `stale`. */
 void haproxy_stale_ways(struct buf *out, const struct mesh *m);
 void haproxy_stale_rules(struct buf *out, const struct mesh_service *s, const char *none);
 

@@ -7,12 +7,12 @@
 
 /* Columns, from 0 (HAProxy's management.txt, 9.1). */
 #define SERVER 1
-#define QCUR   2  /* requests that wait for it, */
-#define SCUR   4  /* and those that it has */
-#define ECON   13 /* connections that failed, */
-#define ERESP  14 /* answers that did, */
-#define WRETR  15 /* connections that were tried again there, */
-#define WREDIS 16 /* and elsewhere */
+#define QCUR   2  /* queued requests */
+#define SCUR   4  /* current sessions */
+#define ECON   13 /* connection errors */
+#define ERESP  14 /* response errors */
+#define WRETR  15 /* retries on the same server */
+#define WREDIS 16 /* redispatches to another server */
 
 void haproxy_stat_ask(struct buf *out, const struct mesh_service *s, const char *prefix)
 {
@@ -94,7 +94,8 @@ void retries_take(struct mesh_service *s, struct bytes answer, uint32_t now_ms)
     while (haproxy_stat_next(&row, s, &answer)) {
         struct mesh_server *server = row.server;
 
-        if (row.failed > server->failed && !server->back) /* else another worker counts from 0 */
+        /* A lower count comes from a new worker, which starts at 0. */
+        if (row.failed > server->failed && !server->back)
             steering_failed(s, &server->id, row.failed - server->failed, now_ms);
         server->failed = row.failed;
         server->back = false;

@@ -5,14 +5,14 @@
 
 struct haproxy_stat {
     struct mesh_server *server;
-    uint32_t open;   /* requests or connections that it has, or that wait for it */
+    uint32_t open;   /* active and queued requests or connections */
     uint64_t failed; /* connections and responses that failed, and those that were retried */
 };
 
 /* Appends a command for each of the service's backends. Each begins with `prefix`. */
 void haproxy_stat_ask(struct buf *out, const struct mesh_service *s, const char *prefix);
 
-/* Takes the next row about one of the service's servers from the front of `table`. False: there is none left. */
+/* Consumes `table` up to the next row about one of the service's servers. Returns false at the end. */
 bool haproxy_stat_next(struct haproxy_stat *ret, const struct mesh_service *s, struct bytes *table);
 
 /* ---- retries ---- */
@@ -22,11 +22,11 @@ bool haproxy_stat_next(struct haproxy_stat *ret, const struct mesh_service *s, s
  * endpoint, so HAProxy's counters are queried for each service that had such requests.
  */
 
-/* The command for the next service after `after` (NULL: of all) that is to be asked about, and which it is; NULL: none.
- * It is not asked about again before it has further retries. */
+/* Finds the next service after `after` (NULL to start) with new retries, appends its `show stat` commands, and
+ * clears its `retried` flag. Returns NULL at the end. */
 struct mesh_service *retries_next(struct buf *out, const struct mesh *m,
                                   struct mesh_service *after);
-/* HAProxy's answer, a table of comma-separated values. */
+/* Records the new failures in HAProxy's CSV response. */
 void retries_take(struct mesh_service *s, struct bytes answer, uint32_t now_ms);
 
 #endif

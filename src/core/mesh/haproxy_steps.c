@@ -97,7 +97,7 @@ static bool has_departure(const struct mesh_service *s)
     return i < s->servers_n;
 }
 
-/* With `reweight`, it also gets its weight: an earlier daemon may have left it with 0. */
+/* With `reweight`, also sets the server's weight: an earlier daemon may have left it at 0. */
 static void keep_serving(struct buf *out, const struct mesh_service *s, struct mesh_server *server,
                          bool reweight)
 {
@@ -110,7 +110,7 @@ static void keep_serving(struct buf *out, const struct mesh_service *s, struct m
     }
     if (server->told == MESH_TOLD_LEAVES)
         set_state(out, s, server, "ready");
-    server->told = MESH_TOLD_SERVES; /* possibly: so it is remembered when it departs */
+    server->told = MESH_TOLD_SERVES; /* HAProxy may have it, so its departure must be tracked */
 }
 
 void haproxy_steps_before_reload(struct buf *out, struct mesh *m)

@@ -6,7 +6,7 @@
  */
 #include "core/mesh/mesh.h"
 
-/* Appends commands, each with its newline, and takes them as done. What is to be deleted gets no new connections. */
+/* Appends newline-terminated commands, and marks them as applied. Servers that are to be deleted are drained. */
 void haproxy_steps(struct buf *out, struct mesh *m);
 
 /* For the services that wait for a reload: HAProxy may have them from an earlier configuration, even from one that a
@@ -14,9 +14,9 @@ void haproxy_steps(struct buf *out, struct mesh *m);
  * server, and HAProxy refuses commands for servers that it lacks. */
 void haproxy_steps_before_reload(struct buf *out, struct mesh *m);
 
-/* The command that deletes the next server after `after` (zeroed: of all) that is to go, and whose it is. HAProxy
- * refuses as long as somebody is connected to it: mesh_left() once it does not, else it is asked again later. False:
- * there is none. */
+/* The cursor of haproxy_next_draining(), zeroed at the start. That function appends the command that deletes the
+ * next draining server, or returns false at the end. HAProxy refuses the command while the server has connections.
+ * On success call mesh_server_deleted(), and otherwise retry later. */
 struct haproxy_leaving {
     struct mesh_service *service;
     struct ulid server;

@@ -11,12 +11,12 @@
 
 #include <string.h>
 
-#define OWN   "host.pem"   /* shown by who calls */
-#define PEERS "peers.crt"  /* the authorities of all members */
-#define SHOWN "shown.list" /* certificates of the instances here */
-#define PORTS "ports.map"  /* and where they are */
+#define OWN   "host.pem"   /* this host's client certificate */
+#define PEERS "peers.crt"  /* the CA certificates of all members */
+#define SHOWN "shown.list" /* server certificates of the local instances */
+#define PORTS "ports.map"  /* maps their ids to their ports */
 
-/* Some systems prefer P-384, by which OpenSSL takes ten times as long. */
+/* Some systems prefer P-384, which is ten times slower in OpenSSL. */
 #define CURVES "X25519:P-256"
 
 /* ---- to other hosts ---- */
@@ -72,7 +72,7 @@ void haproxy_tls_listener(struct buf *out, const struct mesh *m)
         n->loaded = false;
     if (!m->tls.on)
         return;
-    if (m->tls.taken) { /* it reads the certificates with the listener, for its own calls, too */
+    if (m->tls.taken) { /* a dummy listener still loads the certificates for outgoing calls */
         buf_str(out, "frontend " HAPROXY_SHUT "\n  mode tcp\n  bind unix@shut.sock");
     } else {
         buf_str(out, "frontend " HAPROXY_ENTRY "\n  mode tcp\n  bind ");
@@ -93,7 +93,7 @@ void haproxy_tls_listener(struct buf *out, const struct mesh *m)
     buf_byte(out, '\n');
 }
 
-/* Other hosts reach it through this host's HAProxy. */
+/* Whether other hosts reach the server through this host's HAProxy. */
 static bool is_reached_here(const struct mesh *m, const struct mesh_server *server)
 {
     return m->tls.on && (server->wanted || server->in_transition) && !server->tunneled &&
@@ -112,7 +112,7 @@ static int64_t issue(struct buf *out, const struct mesh *m, const struct mesh_se
 
 /* ---- files ---- */
 
-/* `end`: .pem with a key, .crt of an authority. */
+/* `suffix` is ".pem" for a certificate with its key, or ".crt" for a CA certificate. */
 static void file_name(char ret[ULID_TEXT_LEN + 5], const struct ulid *id, const char end[5])
 {
     memcpy(ret, mesh_label(id).s, ULID_TEXT_LEN);
@@ -145,8 +145,8 @@ static void add_instances(struct haproxy_files *f, struct mesh *m, int64_t now_s
 
     m->tls.departed_n = 0;
     buf_str(&list, OWN "\n");
-    if (m->relay
-            .on) /* HAProxy looks for the certificate of a server elsewhere, unless it has it already */
+    /* Preload it: HAProxy would search for a `server` line's certificate in another place. */
+    if (m->relay.on)
         buf_str(&list, MESH_RELAY_OWN "\n");
     TREE_FOREACH (s, mesh_services, &m->services) {
         for (uint32_t i = 0; i < s->servers_n; i++) {
@@ -209,7 +209,7 @@ uint32_t haproxy_tls_files(const struct haproxy_file **ret, struct mesh *m, int6
 
 /* ---- commands ---- */
 
-/* What is on several lines ends with an empty one. */
+/* A multi-line payload ends with an empty line. */
 static void put_certificate(struct buf *out, const char *name, struct buf *text)
 {
     buf_printf(out, "set ssl cert %s <<\n", name);
@@ -219,7 +219,7 @@ static void put_certificate(struct buf *out, const char *name, struct buf *text)
     buf_reset(text);
 }
 
-/* Who is believed when others come in. */
+/* Replaces the CA certificates that are trusted for incoming connections. */
 static void put_nodes(struct buf *out, struct mesh *m)
 {
     struct mesh_node *n;
@@ -269,7 +269,7 @@ static void come(struct buf *out, struct mesh *m, const struct mesh_service *s,
     buf_deinit(&text);
 }
 
-/* Its port stays for the handshakes that have already been given its certificate. */
+/* The port stays mapped for handshakes that have already received the certificate. */
 static void go(struct buf *out, struct mesh_tls *t, struct mesh_server *server, int64_t now_s)
 {
     char name[ULID_TEXT_LEN + 5];
@@ -281,7 +281,7 @@ static void go(struct buf *out, struct mesh_tls *t, struct mesh_server *server, 
     server->shown_until_s = 0;
 }
 
-/* HAProxy has read who may call it: before that nobody is let in to a new one. */
+/* A new instance accepts connections only after HAProxy has loaded the service's access rules. */
 static bool is_guarded(const struct mesh_service *s)
 {
     return s->answers || !s->spec.allow_n;

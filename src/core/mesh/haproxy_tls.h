@@ -13,29 +13,29 @@
  */
 #include "core/mesh/mesh.h"
 
-#define HAPROXY_ENTRY ".in"   /* the frontend there; */
+#define HAPROXY_ENTRY ".in"   /* the frontend for connections from other hosts */
 #define HAPROXY_SHUT  ".shut" /* its name while another program has the port */
 
-/* The port of an instance stays known for so long after its certificate has gone. */
+/* An instance stays in the port map for this long after its certificate was removed. */
 #define HAPROXY_TLS_LINGER_S 10
 
-/* What connects to this server: its address, and options. */
+/* Writes the address and TLS options for connecting to this server. */
 void haproxy_tls_server(struct buf *out, const struct mesh *m, const struct mesh_service *s,
                         const struct mesh_server *server);
-/* HAProxy reads with the file what it needs to know of this server's host. */
+/* Records that the configuration file loads the CA certificate of this server's host. */
 void haproxy_tls_loaded(const struct mesh *m, const struct mesh_server *server);
-/* Appends the commands by which it gets to know it, unless it does. */
+/* Appends the runtime commands that load that CA certificate, unless it is loaded. */
 void haproxy_tls_load(struct buf *out, const struct mesh *m, const struct mesh_server *server);
 
-/* Where other hosts come in, as the first part of the file that has anything of this. */
+/* Writes the frontend for other hosts. Call it before writing any server, because it resets the `loaded` flags. */
 void haproxy_tls_listener(struct buf *out, const struct mesh *m);
 
-/* The files that the configuration names. From then on HAProxy is taken to have them. */
+/* Returns the files that the configuration refers to, allocated in `mem`, and marks them as applied. */
 uint32_t haproxy_tls_files(const struct haproxy_file **ret, struct mesh *m, int64_t now_s,
                            struct arena *mem);
 
-/* Appends the commands that put new certificates into the place of those that end, and those of instances that came or
- * went. Returns when there is more to do, by the wall clock; INT64_MAX: never. */
+/* Appends the runtime commands that renew certificates, and that add or remove those of local instances. Returns the
+ * wall-clock time at which to call it again, or INT64_MAX. */
 int64_t haproxy_tls_steps(struct buf *out, struct mesh *m, int64_t now_s);
 
 #endif

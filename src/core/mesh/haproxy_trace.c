@@ -29,7 +29,7 @@
         "(txn.id) var(txn.parent),field(2,-) if " IS_SAMPLED "\n" SET "(txn.id) " RANDOM           \
         " unless " HAS_PARENT "\n"
 
-/* Text of the client's is logged in hexadecimal, so it cannot add words to the line. The path has no query. */
+/* Text from the client is logged in hexadecimal, so it cannot add words to the line. The path has no query. */
 #define FORWARD                                                                                    \
     SET "(txn.span) " RANDOM ",bytes(16,16) if " IS_SAMPLED "\n"                                   \
         "  http-request set-header traceparent "                                                   \

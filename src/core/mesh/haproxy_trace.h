@@ -16,7 +16,7 @@
 
 /* The end of the frontend's log-format. */
 const char *haproxy_trace_format(const struct mesh_tracing *tracing);
-/* They need the variable txn.at, the time at which the request arrived. */
+/* The rules need the variable txn.at, the time at which the request arrived. */
 void haproxy_trace_rules(struct buf *out, const struct mesh_tracing *tracing);
 
 #endif

@@ -22,7 +22,7 @@ struct mesh_service *mesh_find(const struct mesh *m, struct bytes name)
     return find_in(&m->services, name);
 }
 
-/* Also among the excluded ones. */
+/* Also searches the excluded services. */
 static struct mesh_service *find_any(const struct mesh *m, struct bytes name)
 {
     struct mesh_service *s = mesh_find(m, name);
@@ -90,7 +90,7 @@ static bool has_tag(const struct bytes *tags, uint32_t n, struct bytes tag)
     return i < n;
 }
 
-/* Of which of the service's trials it is; 0: of none. */
+/* The 1-based index of the canary whose tag the endpoint has, or 0. */
 static uint32_t trial_of(const struct mesh_spec *spec, const struct lookup_service *about,
                          const struct lookup_endpoint *e)
 {
@@ -140,7 +140,7 @@ static uint32_t list_endpoints(struct mesh_service *s, const struct lookup_servi
     }
     if (n)
         qsort(list, n, sizeof(*list), compare_servers);
-    uint32_t kept = 0; /* one of each */
+    uint32_t kept = 0; /* remove duplicates */
 
     for (uint32_t i = 0; i < n; i++) {
         if (!kept || !ulid_equal(&list[kept - 1].id, &list[i].id))
@@ -149,7 +149,7 @@ static uint32_t list_endpoints(struct mesh_service *s, const struct lookup_servi
     return kept;
 }
 
-/* True: some are connected to in another way than HAProxy was told. */
+/* Decides which servers are reached over TLS. Returns true if that changes for a server that HAProxy has. */
 static bool find_tls(const struct mesh *m, struct mesh_service *s)
 {
     bool other = false;
@@ -166,13 +166,14 @@ static bool find_tls(const struct mesh *m, struct mesh_service *s)
     return other;
 }
 
-/* As a server, or by its certificate and port. */
+/* HAProxy has it as a server, or has its certificate and port. */
 static bool is_known_to_haproxy(const struct mesh_server *server)
 {
     return server->told != MESH_TOLD_NOTHING || server->shown_until_s;
 }
 
-/* What was known of a server stays so. One that changed its place is another one: the former has to leave first. */
+/* Copies each server's state from the previous entry of the service. Servers that are no longer listed are kept as
+ * unwanted while HAProxy knows them. */
 static void carry_over(struct mesh_service *s, const struct mesh_service *former, uint32_t listed)
 {
     s->servers_n = listed;
@@ -193,7 +194,7 @@ static void carry_over(struct mesh_service *s, const struct mesh_service *former
             now->back =
                 old->back || (!old->wanted && (old->told != MESH_TOLD_NOTHING || old->failed));
         }
-        if (now && old->wanted) { /* else it begins anew: another process, most often */
+        if (now && old->wanted) { /* otherwise reset the statistics: it is usually a new process */
             now->weight = old->weight;
             now->limit = old->limit;
             now->pace = old->pace;
@@ -215,7 +216,7 @@ static void carry_over(struct mesh_service *s, const struct mesh_service *former
         qsort(s->servers, s->servers_n, sizeof(*s->servers), compare_servers);
 }
 
-/* If only ejected servers are left in a backend, it would answer 503 until steering has looked at it again. */
+/* A backend with only ejected servers would respond with 503 until the next steering_update(). */
 static void readmit_last_servers(struct mesh_service *s)
 {
     bool has_weight[1 + MESH_SPEC_TRAFFIC_MAX_ITEMS] = {0};
@@ -288,7 +289,7 @@ static bool same_place(const struct mesh_service *a, const struct mesh_service *
     return true;
 }
 
-/* ---- taking in what the registry says ---- */
+/* ---- applying updates from the registry ---- */
 
 static bool same_spec(const struct mesh_spec *a, const struct mesh_spec *b)
 {
@@ -332,7 +333,7 @@ static void copy_callers(struct mesh_service *s, const struct lookup_mesh *how)
                                       arena_bytes(&s->mem, how->callers[i].value)};
 }
 
-/* What some host found out about its trials holds here, too. */
+/* A canary that any host has withdrawn is withdrawn here too. */
 static void take_verdict(struct mesh_service *s, const struct lookup_mesh *how)
 {
     struct mesh_numbers *n = &s->numbers;
@@ -398,7 +399,8 @@ static void take_service(struct mesh *m, const struct lookup_service *about,
     s->numbers = old->numbers;
     s->numbers.active = true;
     rollouts_take(&s->numbers.rollout, &how->version);
-    if (!same_traffic(&s->spec, &old->spec)) { /* another trial, or the same once more */
+    /* A changed `traffic:` restarts the canary analysis. */
+    if (!same_traffic(&s->spec, &old->spec)) {
         memset(s->numbers.arms, 0, sizeof(s->numbers.arms));
         s->numbers.withdrawn = 0;
         s->numbers.why[0] = '\0';
@@ -411,7 +413,7 @@ static void take_service(struct mesh *m, const struct lookup_service *about,
     TREE_INSERT(mesh_services, tree_of(m, s), s);
 }
 
-/* All has been told again: what was not is there no more. */
+/* After a full snapshot, removes the services that it did not include. */
 static void drop_unseen(struct mesh *m, struct mesh_services *tree)
 {
     struct mesh_service *s, *next;
@@ -428,7 +430,7 @@ static void drop_unseen(struct mesh *m, struct mesh_services *tree)
 void mesh_take(struct mesh *m, const struct effect_lookup *e)
 {
     struct mesh_service *s;
-    uint32_t next = 0; /* both lists have one order */
+    uint32_t next = 0; /* e->mesh has the same order as e->services */
 
     if (e->anew) {
         TREE_FOREACH (s, mesh_services, &m->services)

@@ -18,52 +18,53 @@
 #include "lib/base/latency_buckets.h"
 #include "lib/base/tree.h"
 
-/* What HAProxy has of a server. */
+/* A server's state in the running HAProxy. */
 enum mesh_told {
     MESH_TOLD_NOTHING,
     MESH_TOLD_SERVES,
-    MESH_TOLD_LEAVES, /* gets nothing new, and can be deleted when its last connection ends */
+    MESH_TOLD_LEAVES, /* gets no new connections; deleted after the last one closes */
 };
 
-#define MESH_WEIGHT_MAX 256u /* HAProxy's */
-#define MESH_WEIGHT     100u /* of one like the others */
+#define MESH_WEIGHT_MAX 256u /* HAProxy's maximum */
+#define MESH_WEIGHT     100u /* the default */
 
 struct mesh_server {
     struct ulid id;      /* of the instance or registration */
     struct ulid node;    /* its host; zero for a registration, which Kith did not start */
-    struct ulid version; /* which it runs; zero for a registration */
-    bool tls;            /* that is another host, whose HAProxy hands on to it */
+    struct ulid version; /* the service version that it runs; zero for a registration */
+    bool tls;            /* reached over TLS through its host's HAProxy */
     bool tunneled;       /* it has a private address: WireGuard encrypts in place of TLS */
-    struct bytes addr;   /* of the service's arena */
+    struct bytes addr;   /* in the service's arena */
     uint16_t port;
     uint32_t number;    /* HAProxy's id for it, unique within the service */
-    uint32_t share;     /* its weight as the registry has it, LOOKUP_WEIGHT for most */
-    uint32_t trial;     /* 0, or one more than the service's trial that it is of */
-    bool wanted;        /* it is healthy, as far as the registry knows */
+    uint32_t share;     /* from the registry; usually LOOKUP_WEIGHT */
+    uint32_t trial;     /* 1-based index into spec.traffic; 0: not a canary */
+    bool wanted;        /* healthy according to the registry */
     bool in_transition; /* not wanted, but open to other hosts: see haproxy_tls.h */
 
-    uint32_t weight; /* what it is to have, 0 to MESH_WEIGHT_MAX, */
-    uint32_t limit;  /* and so many requests at once; 0: any */
+    uint32_t weight; /* desired weight, 0 to MESH_WEIGHT_MAX */
+    uint32_t limit;  /* desired limit of concurrent requests; 0: none */
 
-    int64_t
-        shown_until_s; /* when its certificate is to be renewed; 0: HAProxy has none, as for those elsewhere */
+    /* When to renew its certificate. 0 if HAProxy has none, as for servers on other hosts. */
+    int64_t shown_until_s;
     enum mesh_told told;
     uint32_t told_weight, told_limit;
 
-    uint32_t bad_ppm;        /* the share of its answers that were errors, of late */
-    uint64_t failed;         /* by HAProxy's counters, see haproxy_stat.h */
-    bool back;               /* it came back: what they count until now was before */
-    uint64_t pace, standing; /* core/balance/endpoint_stats.h */
-    uint64_t busy_us;        /* its answers took so long together, since steering last settled */
-    uint32_t answers;        /* since its limit was looked at, */
-    uint32_t least_us;       /* and what the quickest of them took */
-    uint32_t best_us;        /* the same when it had little to do */
-    uint32_t in_hand_milli;  /* requests at once, on average */
-    uint32_t needed_ms;      /* when that was last half of its limit or more */
-    uint32_t open_before;    /* requests that HAProxy's previous workers have open to it */
+    uint32_t bad_ppm; /* moving average of the error rate */
+    uint64_t failed;  /* the last value of HAProxy's failure counters (haproxy_stat.h) */
+    bool back;        /* it became healthy again: ignore the failures counted so far */
+    /* Latency estimate and ejection state (core/balance/endpoint_stats.h). */
+    uint64_t pace, standing;
+    uint64_t busy_us;       /* sum of response times since the last steering_update() */
+    uint32_t answers;       /* since the limit was last evaluated */
+    uint32_t least_us;      /* the lowest latency among those responses */
+    uint32_t best_us;       /* the lowest latency under light load */
+    uint32_t in_hand_milli; /* average concurrent requests, in thousandths */
+    uint32_t needed_ms;     /* when that average was last at least half of the limit */
+    uint32_t open_before;   /* requests that HAProxy's previous workers have open to it */
 };
 
-/* Of those requests to a service that were its trial's, or nobody's trial. They fade, see mesh_status_window(). */
+/* Request counters of one canary or version, or of the baseline. They decay in mesh_status_end_window(). */
 struct mesh_arm {
     uint32_t requests, errors;
     uint64_t took_us;
@@ -72,7 +73,8 @@ struct mesh_arm {
 /* See canary_analysis.h. */
 struct mesh_rollout {
     struct ulid version,
-        former; /* the wanted one, and the last that many requests went to before */
+        /* The desired version, and the last one before it that had enough requests to be a baseline. */
+        former;
     struct mesh_arm now, before;
     bool fails;
 };
@@ -84,52 +86,54 @@ struct mesh_counters {
     uint64_t buckets[LATENCY_BUCKETS], sum_us;
 };
 
-/* Of a service, through this host. */
+/* Statistics and steering state for a service's requests through this host. */
 struct mesh_numbers {
-    struct mesh_arm arms[1 + MESH_SPEC_TRAFFIC_MAX_ITEMS]; /* the first: of no trial */
+    struct mesh_arm arms[1 + MESH_SPEC_TRAFFIC_MAX_ITEMS]; /* [0] is the baseline */
     struct mesh_rollout rollout;
-    uint32_t withdrawn; /* a bit for each trial that gets nothing any more, since it did badly; */
-    char why[MESH_INFO_WITHDRAWN_MAX + 1]; /* the last one, for people */
+    uint32_t withdrawn;                    /* bitmask of the canaries withdrawn for bad results */
+    char why[MESH_INFO_WITHDRAWN_MAX + 1]; /* the reason for the last withdrawal, for users */
     uint64_t requests, errors;
     struct mesh_counters inside, outside; /* see mesh_traffic.h */
+    /* Lost log lines: in this window (they may still arrive), and in earlier ones. */
     uint64_t missing, unlogged;
-    uint32_t number;  /* of the last line */
-    int64_t unpaired; /* lines of failed connects, less those of the ingress: see steering.c */
+    uint32_t number;  /* sequence number of the last log line */
+    int64_t unpaired; /* lines of failed connects, minus those of the ingress: see steering.c */
     uint32_t unpaired_ms;
     struct histogram took;           /* of this window (mesh_status.h) */
-    uint32_t p50_us, p95_us, p99_us; /* of the last one; 0: there were none */
-    uint64_t typical_us;             /* what an answer takes, of late */
-    uint64_t budget;                 /* core/balance/budget.h */
-    uint32_t spent_ms;               /* when it was last used up */
+    uint32_t p50_us, p95_us, p99_us; /* of the previous window; 0: no samples */
+    uint64_t typical_us;             /* moving average of the latency of successful responses */
+    uint64_t budget;                 /* the retry budget (core/balance/budget.h) */
+    uint32_t spent_ms;               /* when the budget was last exhausted */
     uint32_t full_ms;                /* when a request was last refused */
-    uint32_t told_withdrawn;         /* HAProxy's file has these two so */
+    uint32_t told_withdrawn;         /* HAProxy's current values of `withdrawn` and `no_retries` */
     bool told_bare;
-    bool bare;        /* so answers are not asked for again for a while */
-    uint32_t used_ms; /* the last request, by the clock of steering.h */
-    bool retried; /* some endpoint failed, and another one answered: HAProxy's counters say which */
-    bool active;  /* requests come, or something waits for its time */
-    bool full;    /* requests are refused, since all endpoints have as many as they can do */
-    bool panic;   /* more fail than may be left out */
+    bool bare;        /* the budget is exhausted: only connection failures are retried */
+    uint32_t used_ms; /* time of the last request, by the clock of steering.h */
+    bool retried;     /* a request was retried: HAProxy's counters show where it failed */
+    bool active;      /* recently used or changed, so steering_update() evaluates it */
+    bool full;        /* requests were recently refused for lack of a free endpoint */
+    bool panic;       /* more endpoints are failing than may be ejected */
 };
 
 struct mesh_service {
     TREE_ENTRY(mesh_service) by_name;
     struct bytes name, address; /* 127.77.x.y:PORT */
-    struct bytes relay; /* of another cluster: its servers are gateways, which are asked for this */
+    /* For a service of another cluster: the SNI name to send to its servers, which are gateways. */
+    struct bytes relay;
     struct mesh_spec spec;
-    struct pair *callers; /* who has another address, by which it is known, and that */
+    struct pair *callers; /* maps each caller to the address that identifies it */
     uint32_t callers_n;
-    struct mesh_server *servers; /* in the order of their ids */
+    struct mesh_server *servers; /* sorted by id */
     uint32_t servers_n;
     struct mesh_numbers numbers;
-    uint32_t at_once;                /* as in struct lookup_mesh */
-    struct concurrency *concurrency; /* NULL while at_once is 0 */
-    bool held;       /* it is scaled to zero and back: who asks for it waits (haproxy_hold.h) */
-    bool seen;       /* since the registry began to tell all again */
-    bool configured; /* HAProxy's file has it as it is */
-    bool answers;    /* and its present worker has read that */
+    uint32_t at_once; /* concurrent requests that saturate an instance (lookup_mesh.at_once) */
+    struct concurrency *concurrency; /* NULL while `per_instance` is 0 */
+    bool held;            /* scales to zero, so requests wait for an instance (haproxy_hold.h) */
+    bool seen;            /* updated since the current full snapshot began */
+    bool configured;      /* up to date in HAProxy's configuration file */
+    bool answers;         /* the current worker has loaded that file */
     struct bytes refusal; /* HAProxy's message, while it is excluded (exclusion.h) */
-    struct arena mem;     /* of all that is above; made again for each change */
+    struct arena mem;     /* backs all fields above; rebuilt on each change */
 };
 
 static inline int mesh_service_compare(const struct mesh_service *a, const struct mesh_service *b)
@@ -151,7 +155,7 @@ struct mesh_tracing { /* see haproxy_trace.h */
     uint32_t sample_ppm;
 };
 
-struct mesh { /* a zeroed one is valid and empty */
+struct mesh { /* valid and empty when zeroed */
     struct mesh_services services;
     struct mesh_services excluded; /* not in HAProxy's configuration, see exclusion.h */
     struct mesh_tls tls;
@@ -159,21 +163,22 @@ struct mesh { /* a zeroed one is valid and empty */
     struct mesh_ingress ingress;
     struct mesh_https https;
     struct mesh_tracing tracing;
-    bool
-        renewed; /* a service came, went or has another address or `spec`: the file is to be written and read */
+    /* The configuration file must be rewritten and reloaded, for example because a service was added, removed or
+     * reconfigured. */
+    bool renewed;
 };
 
 void mesh_deinit(struct mesh *m);
 
-/* What the registry says, as far as it is about services with `mesh:`. */
+/* Applies an update from the registry. Only services with `mesh:` are kept. */
 void mesh_take(struct mesh *m, const struct effect_lookup *e);
 
-/* Whose certificates count. */
+/* Updates the set of hosts whose certificates are trusted. */
 void mesh_trust(struct mesh *m, const struct effect_mesh_trust *e);
 
 struct mesh_service *mesh_find(const struct mesh *m, struct bytes name);              /* or NULL */
 struct mesh_server *mesh_server(const struct mesh_service *s, const struct ulid *id); /* or NULL */
-/* HAProxy has deleted it. */
+/* Records that HAProxy has deleted a draining server. */
 void mesh_left(struct mesh_service *s, const struct ulid *id);
 
 #endif

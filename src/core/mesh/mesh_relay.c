@@ -7,19 +7,19 @@
 
 #include <string.h>
 
-#define CALLERS "relays.crt" /* the authorities of all clusters that may come in */
+#define CALLERS "relays.crt" /* the CA certificates of all clusters that may call */
 #define GATE    "gate"
-/* An abstract one: HAProxy's worker may not enter the folder of the others. */
+/* An abstract socket, because HAProxy's worker has no access to the directory of the other sockets. */
 #define SOCKET "abns@kith-relay-%s-" BYTES_FMT
-#define CURVES "X25519:P-256" /* as haproxy_tls.c */
+#define CURVES "X25519:P-256" /* see haproxy_tls.c */
 
-/* Renewed each half of it, by reading HAProxy's file again. */
+/* The certificate is renewed by a reload after half of its lifetime. */
 #define LIFE_S (28 * 24 * 3600u)
 
-/* A gateway that does not answer gets nothing. */
+/* Takes unresponsive gateways out of rotation. */
 #define CHECKED "check inter 2s downinter 1s fall 1 rise 1"
 
-/* What is not read need not be copied either. */
+/* Traffic that is only passed through can use zero-copy splicing. */
 #define SPLICED "  option splice-request\n  option splice-response\n"
 
 #define WORD_CONTEXT "kith mesh relay word"
@@ -76,14 +76,14 @@ static void print_name(struct buf *out, const struct ulid *to)
     mesh_identity_name(out, &(struct mesh_identity){bytes_str(GATE), *to, 0}, to);
 }
 
-/* The authority of that cluster. */
+/* The name of the file with the remote cluster's CA certificate. */
 static const char *way_file(const struct relay_way *w, struct arena *mem)
 {
     return arena_printf(mem, "relay-%s.crt", mesh_label(&w->cluster).s);
 }
 
-/* By which a gateway knows that somebody of its own cluster wants to be handed on to that one. Who is on the way can
- * read it, and gets no further with it than to the other gateway's door. */
+/* The ALPN token that proves to a gateway that a connection to the remote cluster comes from its own cluster. An
+ * eavesdropper can read the token, but would then fail the remote gateway's TLS authentication. */
 static struct ulid_text way_word(const struct mesh_relay *r, const struct relay_way *w)
 {
     const struct key32 *seed = &r->authority.seed;
@@ -102,7 +102,7 @@ static bool ends_with(struct bytes text, struct bytes end)
            bytes_equal(bytes_of(text.data + text.len - end.len, end.len), end);
 }
 
-/* ---- the file ---- */
+/* ---- the configuration ---- */
 
 void mesh_relay_server(struct buf *out, const struct mesh_relay *r, struct bytes name)
 {
@@ -115,7 +115,7 @@ void mesh_relay_server(struct buf *out, const struct mesh_relay *r, struct bytes
         print_name(&end, &r->says.ways[i].cluster);
         way = ends_with(name, buf_bytes(&end)) ? &r->says.ways[i] : NULL;
     }
-    /* Where the bridge has just ended nobody has that name. */
+    /* There is no route if the bridge was just removed. Nothing serves that name then. */
     buf_printf(out,
                " ssl crt " MESH_RELAY_OWN
                " ca-file %s verify required ssl-min-ver TLSv1.3 sni str(" BYTES_FMT ")",
@@ -126,7 +126,7 @@ void mesh_relay_server(struct buf *out, const struct mesh_relay *r, struct bytes
     arena_deinit(&mem);
 }
 
-/* NULL: it is not there, or who calls has to be known by its service. */
+/* NULL if the service does not exist, or restricts its callers with `allow`. */
 static const struct mesh_service *callable(const struct mesh *m, struct bytes name)
 {
     const struct mesh_service *s = mesh_find(m, name);
@@ -134,7 +134,8 @@ static const struct mesh_service *callable(const struct mesh *m, struct bytes na
     return s && !s->spec.allow_n ? s : NULL;
 }
 
-/* Names an ACL for what of that kind the other cluster may call. A line for each service: HAProxy's have bounds. */
+/* Defines an ACL of the services of this kind that the remote cluster may call, and returns false if there are none.
+ * Each has its own line, because HAProxy limits line length. */
 static bool write_called(struct buf *out, const struct mesh *m, const struct relay_way *w,
                          enum mesh_kind kind, const char *acl, const char *sample)
 {
@@ -151,7 +152,8 @@ static bool write_called(struct buf *out, const struct mesh *m, const struct rel
     return any;
 }
 
-/* Where all comes in, still encrypted, and goes by the name and word that it begins with. True: some of it is HTTP. */
+/* Writes the frontend that routes connections by SNI and ALPN without decrypting them. Returns true if any callable
+ * service uses HTTP. */
 static bool write_door(struct buf *out, const struct mesh *m)
 {
     const struct mesh_relay *r = &m->relay;
@@ -181,8 +183,8 @@ static bool write_door(struct buf *out, const struct mesh *m)
     return http;
 }
 
-/* What began as TCP, HAProxy closes after each answer: so HTTP has a listener of its own. Every process of this host
- * may connect there; only who has a certificate gets further. */
+/* Writes the internal listener that terminates TLS. HTTP needs its own, because HAProxy closes a connection that
+ * began in TCP mode after each response. Any local process can connect, but needs a certificate. */
 static void write_inside(struct buf *out, const struct mesh *m, enum mesh_kind kind)
 {
     const struct effect_mesh_relay *says = &m->relay.says;
@@ -210,7 +212,8 @@ static void write_inside(struct buf *out, const struct mesh *m, enum mesh_kind k
     buf_str(out, "  tcp-request content reject\n  use_backend %[var(sess.to)]\n");
 }
 
-/* They get what comes as it is. Another one is tried while the caller still waits, see CONNECT in haproxy_config.c. */
+/* Writes the passthrough backend for a remote cluster's gateways. Its timeout is shorter than CONNECT_TIMEOUT in
+ * haproxy_config.c, so that another gateway is tried while the caller still waits. */
 static void write_gateways(struct buf *out, const struct relay_way *w)
 {
     if (!w->gateways_n)
@@ -236,7 +239,7 @@ void mesh_relay_config(struct buf *out, const struct mesh *m)
         write_gateways(out, &r->says.ways[i]);
 }
 
-/* ---- what it names ---- */
+/* ---- certificate files ---- */
 
 static void add_authority(struct haproxy_files *f, const char *name, struct buf *all,
                           const struct mesh_authority_row *row, const struct ulid *cluster)

@@ -3,20 +3,20 @@
 /* The status of this host's mesh, for users and for the history: struct mesh_status. */
 #include "core/mesh/mesh.h"
 
-#define MESH_WINDOW_MS 10000 /* latencies are those of so long */
+#define MESH_WINDOW_MS 10000 /* the window of the latency percentiles */
 
-/* A window is over. */
+/* Computes the window's percentiles, and decays the counters of canaries and rollouts. */
 void mesh_status_window(struct mesh *m);
 struct mesh_trouble {
-    const char *problem;       /* what is wrong with HAProxy; NULL: nothing */
-    bool goes_on;              /* as before */
-    struct bytes certificates; /* what is wrong with those for the outside; empty: nothing */
-    bool https;                /* HAProxy has the former ones still */
-    struct bytes ingress;      /* which port of the ingress cannot be opened; empty: none */
+    const char *problem;       /* HAProxy's error, or NULL */
+    bool goes_on;              /* HAProxy keeps running with its previous configuration */
+    struct bytes certificates; /* the error about the ingress's certificates, or empty */
+    bool https;                /* HAProxy still serves the previous certificates */
+    struct bytes ingress;      /* the error about an ingress port that cannot be opened, or empty */
     bool starting;             /* HAProxy does not run with the current configuration yet */
 };
 
-/* Encoded. */
+/* Appends an encoded mesh_status. */
 void mesh_status_write(struct buf *out, const struct mesh *m, const struct mesh_trouble *trouble,
                        uint32_t now_ms);
 

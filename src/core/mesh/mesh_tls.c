@@ -28,7 +28,7 @@ struct mesh_node *mesh_tls_node(const struct mesh_tls *t, const struct ulid *id)
     return TREE_FIND(mesh_nodes, (struct mesh_nodes *)(uintptr_t)&t->nodes, &key);
 }
 
-/* True: this is news, and it is so. A new one is counted instead. */
+/* Returns true if a known host has a new, valid key. A new host increments *ret_new instead. */
 static bool take(struct mesh_tls *t, const struct mesh_peer *p, const struct ulid *cluster,
                  uint32_t *ret_new)
 {
@@ -36,12 +36,12 @@ static bool take(struct mesh_tls *t, const struct mesh_peer *p, const struct uli
 
     if (n && keys_equal(&n->identity, &p->identity) && keys_equal(&n->key, &p->authority.key)) {
         n->seen = true;
-        n->shut =
-            p->authority.shut; /* this needs a reload only if it has servers: see mesh_trust() */
+        /* Needs a reload only if the host has servers: see mesh_apply_trust(). */
+        n->shut = p->authority.shut;
         return false;
     }
     if (!mesh_authority_check(&p->authority, &p->node, cluster, &p->identity))
-        return false; /* what was known of it goes, too */
+        return false; /* an existing entry stays unseen, and is removed */
     bool known = n != NULL;
 
     if (n)
@@ -90,7 +90,7 @@ bool mesh_tls_take(struct mesh_tls *t, const struct effect_mesh_trust *e)
     }
     TREE_FOREACH (n, mesh_nodes, &t->nodes)
         bytes += n->certificate.len;
-    t->on = !TREE_EMPTY(&t->nodes); /* HAProxy takes no empty list of them */
+    t->on = !TREE_EMPTY(&t->nodes); /* HAProxy rejects an empty CA file */
     t->more = t->more || came;
     if (t->more && bytes > MESH_TLS_TOLD_BYTES) {
         t->more = false;

@@ -11,11 +11,11 @@
 struct mesh_node {
     TREE_ENTRY(mesh_node) by_id;
     struct ulid id;
-    struct key32 identity, key; /* what its certificate was made of */
-    struct buf certificate;     /* of its authority, PEM */
-    bool seen;                  /* since they are told again */
-    bool loaded;                /* HAProxy has read it */
-    bool shut;                  /* it calls others, and nobody comes in */
+    struct key32 identity, key; /* the host's identity key, and its CA's public key */
+    struct buf certificate;     /* the host's CA certificate, PEM */
+    bool seen;                  /* present in the latest update */
+    bool loaded;                /* HAProxy has loaded the certificate */
+    bool shut;                  /* the host makes calls, but accepts none */
 };
 
 static inline int mesh_node_compare(const struct mesh_node *a, const struct mesh_node *b)
@@ -31,14 +31,14 @@ struct mesh_departed {
     int64_t until_s; /* wall clock */
 };
 
-struct mesh_tls { /* a zeroed one is valid: there are no certificates, and nothing is encrypted */
+struct mesh_tls { /* valid when zeroed: no certificates, and no encryption */
     bool on;
-    bool
-        taken; /* another program has PORT_MESH_TLS here: nobody comes in, and HAProxy is not to try */
+    /* Another program uses PORT_MESH_TLS, so HAProxy must not bind it, and other hosts cannot connect. */
+    bool taken;
     struct mesh_authority authority;
-    bool more;   /* nodes came, of which HAProxy can be told; */
-    bool behind; /* or too many for that, so that it has to read them: in batches (reloads.h) */
-    struct buf bind, here; /* where others come in, and where the instances of this host are */
+    bool more;             /* new CAs can be sent with a runtime command */
+    bool behind;           /* new CAs need a rate-limited reload (reloads.h) */
+    struct buf bind, here; /* the listen address for other hosts; the address of local instances */
     struct mesh_nodes nodes;
     int64_t host_until_s;           /* when this host's own certificate is to be renewed */
     struct mesh_departed *departed; /* instances whose ports HAProxy still has, oldest first */
@@ -47,14 +47,15 @@ struct mesh_tls { /* a zeroed one is valid: there are no certificates, and nothi
 
 void mesh_tls_deinit(struct mesh_tls *t);
 
-/* HAProxy takes the certificates of so many at once (its buffers may have only 16 KiB); of more it reads a file. */
+/* The largest CA bundle for a runtime command, since HAProxy's buffers may have only 16 KiB. A larger one needs a
+ * reload. */
 #define MESH_TLS_TOLD_BYTES 15000
 
-/* True: others count now than before, and HAProxy has to read its file at once. Where some came and nothing else
- * changed it need not: see `more` and `behind`. */
+/* Applies the list of trusted hosts. Returns true if HAProxy must reload immediately. Mere additions only set
+ * `cas_pending` or `cas_need_reload`. */
 bool mesh_tls_take(struct mesh_tls *t, const struct effect_mesh_trust *e);
 
-/* NULL: its certificates do not count. */
+/* NULL if the host is not trusted. */
 struct mesh_node *mesh_tls_node(const struct mesh_tls *t, const struct ulid *id);
 
 #endif

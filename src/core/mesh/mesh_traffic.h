@@ -1,9 +1,9 @@
 #ifndef KITH_MESH_MESH_TRAFFIC_H
 #define KITH_MESH_MESH_TRAFFIC_H
-/* Counts a service's requests for /metrics: those through the ingress apart from those of other services. */
+/* Counts a service's requests for /metrics, separately for the ingress and for calls from other services. */
 #include "core/mesh/requests.h"
 
-/* `lines`: for how many log lines this one stands; 0: it was taken for lost before. */
+/* `lines` is 1 plus the log lines missing before this one, or 0 for a late line that was counted as missing. */
 void mesh_traffic_note(struct mesh_numbers *n, const struct request *r, uint32_t lines);
 /* Lines that are still missing count as lost. */
 void mesh_traffic_window(struct mesh_numbers *n);

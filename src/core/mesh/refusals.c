@@ -13,14 +13,14 @@ static struct bytes next_part(struct bytes *rest, uint8_t end)
     return part;
 }
 
-/* Names are those that a stranger sent. */
+/* The text comes from an untrusted client. */
 static void print_safely(struct buf *out, struct bytes text)
 {
     for (size_t i = 0; i < text.len; i++)
         buf_byte(out, text.data[i] > ' ' && text.data[i] < 0x7f ? text.data[i] : '?');
 }
 
-/* OpenSSL's "error:0A0000C7:SSL routines::peer did not return a certificate". */
+/* Prints the last part of an OpenSSL error such as "error:0A0000C7:SSL routines::peer did not return a certificate". */
 static void print_error(struct buf *out, struct bytes text)
 {
     while (text.len && memchr(text.data, ':', text.len))
@@ -43,7 +43,7 @@ bool refusal_print(struct buf *out, struct bytes line)
     struct bytes name = next_part(&line, ' ');
     bool by_rule = bytes_equal_str(state, "PR"); /* HAProxy's "session state at disconnection" */
 
-    /* Without an error it went by itself, while it shook hands. */
+    /* Without an error text, the client itself disconnected during the handshake. */
     if (!bytes_equal_str(mark, REFUSAL_MARK) || !from.len ||
         (!by_rule && (!line.len || bytes_equal_str(line, "-"))))
         return false;

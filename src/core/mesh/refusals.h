@@ -6,9 +6,9 @@
  */
 #include "lib/base/buf.h"
 
-#define REFUSAL_MARK "!" /* no service is called so */
+#define REFUSAL_MARK "!" /* starts such a line; not a valid service name */
 
-/* Appends who it was and why, on one line. False, and nothing: the line tells of no refusal. */
+/* Appends the caller and the reason, on one line. Returns false and appends nothing if the line is not a refusal. */
 bool refusal_print(struct buf *out, struct bytes line);
 
 #endif

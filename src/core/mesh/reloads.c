@@ -1,6 +1,6 @@
 #include "core/mesh/reloads.h"
 
-/* Each one pays for so long; the first few on credit. */
+/* A token bucket, stored as the time at which it is full again (GCRA). */
 bool reloads_may(const struct reloads *r, kith_time now_us)
 {
     return r->paid_us <= now_us + (RELOADS_AT_ONCE - 1) * RELOADS_EVERY;

@@ -3,7 +3,7 @@
 /*
  * Rate-limits HAProxy reloads for changes that can wait, namely hosts that joined. Each reload starts another worker,
  * and the previous one stays until its last connection closes, so consecutive changes are batched. The first
- * RELOADS_AT_ONCE reloads are not delayed. After that there is one per RELOADS_EVERY.
+ * RELOADS_BURST reloads are not delayed. After that there is one per RELOADS_INTERVAL.
  */
 #include "lib/base/time.h"
 
@@ -12,7 +12,7 @@
 #define RELOADS_AT_ONCE 5
 #define RELOADS_EVERY   (5 * KITH_SEC)
 
-struct reloads { /* a zeroed one is valid: there was none */
+struct reloads { /* valid when zeroed */
     kith_time paid_us;
 };
 

@@ -40,8 +40,8 @@ static bool read_number(struct bytes text, uint32_t *ret)
 }
 
 /*
- * HAProxy's two letters, "Session state at disconnection": who ended it, and at what point. C and c: the client did;
- * S, s and K: the server, or its time was over; P, L and R: HAProxy itself. Q as the second one: while it was queued.
+ * `state` is HAProxy's "session state at disconnection". The first letter is the cause: C or c for the client, S or s
+ * for the server (lower case is a timeout). The second is the phase: Q while queued, D during the data transfer.
  */
 static enum request_end end_of(struct bytes state, uint32_t status, bool served)
 {
@@ -51,7 +51,7 @@ static enum request_end end_of(struct bytes state, uint32_t status, bool served)
         return REQUEST_GIVEN_UP;
     if (!served || when == 'Q')
         return REQUEST_REFUSED;
-    /* Servers of other protocols end connections as they like: their status is 0. */
+    /* In TCP mode (status 0), a server may close the connection during the data phase. */
     if (status >= SERVER_ERRORS || (who == 'S' && (status || when != 'D')) || who == 's')
         return REQUEST_FAILED;
     return REQUEST_GOOD;
@@ -64,7 +64,7 @@ static enum request_origin origin_of(struct bytes caller)
     return bytes_starts(caller, bytes_str("_in")) ? REQUEST_OUTSIDE : REQUEST_INSIDE;
 }
 
-/* A line of the ingress, whose backend is `by`: see haproxy_ingress.c. */
+/* Parses a log line of the ingress: see haproxy_ingress.c. */
 static int read_unanswered(struct request *ret, struct bytes by, struct bytes code)
 {
     size_t skip = strlen(HAPROXY_INGRESS_BACKEND);
@@ -99,11 +99,11 @@ int request_read(struct request *ret, struct bytes line)
     ret->by = bytes_of(by.data, len);
     if (dot && !handed_on && !read_number(bytes_of(dot + 1, by.len - len - 1), &ret->trial))
         return REQUEST_BAD;
-    if (retries.len && retries.data[0] == '+') /* the last one went to another server */
+    if (retries.len && retries.data[0] == '+') /* the last retry went to another server */
         retries = bytes_of(retries.data + 1, retries.len - 1);
     if (!ret->service.len || !state.len || !read_number(retries, &ret->retries))
         return REQUEST_BAD;
-    (void)read_number(code, &status); /* -1: there was no answer */
+    (void)read_number(code, &status); /* HAProxy logs -1 if there was no response */
     ret->status = status;
     if (ulid_parse(&ret->server, server))
         ret->server = (struct ulid){0};

@@ -7,34 +7,34 @@
 #include "core/mesh/mesh.h"
 
 #define REQUEST_LINE_MAX 2048u
-#define REQUEST_PATH_MAX 256u /* of a span; a longer path is cut */
+#define REQUEST_PATH_MAX 256u /* in a span; a longer path is truncated */
 
 enum request_origin {
-    REQUEST_NO_ORIGIN, /* the line only announces a request that waits, or is of an earlier version */
+    REQUEST_NO_ORIGIN, /* the line announces a held request, or has an older format */
     REQUEST_INSIDE,
     REQUEST_OUTSIDE, /* through the ingress */
 };
 
 enum request_end {
     REQUEST_GOOD,
-    REQUEST_FAILED,  /* by its endpoint: not reached, no answer, or 5xx */
-    REQUEST_REFUSED, /* no endpoint was asked: there is none, or all have as many as they may */
-    REQUEST_GIVEN_UP /* by the client: that says nothing of the endpoint */
+    REQUEST_FAILED,  /* the endpoint was unreachable, did not respond, or sent 5xx */
+    REQUEST_REFUSED, /* no endpoint exists, or all are at their limit */
+    REQUEST_GIVEN_UP /* by the client, so it does not count against the endpoint */
 };
 
 struct request {
-    struct bytes service; /* that was asked, */
-    struct bytes by;      /* and the one that answered, which may be its fallback or its trial */
+    struct bytes service; /* the requested service */
+    struct bytes by;      /* the responding service: may be a fallback or canary */
     uint32_t trial;       /* as in struct mesh_server */
     struct ulid server;   /* zero: none */
     enum request_end end;
     bool unanswered; /* the ingress reports it, since the service's frontend sent no response */
-    bool said;       /* it failed by its endpoint's own answer, 5xx */
+    bool said;       /* the endpoint itself responded with 5xx */
     uint32_t retries;
-    uint32_t number; /* of the line, by its worker and frontend; 0: not told */
-    uint32_t
-        took_us; /* until the answer began, without the time in HAProxy's queue; of `tcp`: until it was connected */
-    bool timed;         /* took_us is known */
+    uint32_t number; /* the line's sequence number per worker and frontend; 0: unknown */
+    /* Time to the start of the response, without the time in HAProxy's queue. With `tcp`, the time to connect. */
+    uint32_t took_us;
+    bool timed;         /* latency_us is valid */
     uint32_t status;    /* 0: there was no response, or it is not HTTP */
     struct bytes state; /* HAProxy's termination state */
     enum request_origin origin;
@@ -42,9 +42,9 @@ struct request {
 };
 
 enum {
-    REQUEST_BAD = 1, /* it is none of these lines, or one that must not be counted */
-    REQUEST_HANDED_ON =
-        2, /* to the worker that replaced its own, which logs it too: it counts only as a span */
+    REQUEST_BAD = 1, /* the line is malformed, or must not be counted */
+    /* An old worker forwarded the request to the new one, which logs it too. It counts only as a span. */
+    REQUEST_HANDED_ON = 2,
 };
 
 int request_read(struct request *ret, struct bytes line);
@@ -57,7 +57,7 @@ struct request_span {
     bool path_cut;
 };
 
-/* Texts are in mem. 0, or REQUEST_BAD. */
+/* Strings are allocated in `mem`. Returns 0 or REQUEST_BAD. */
 int request_read_span(struct request_span *ret, const struct request *r, struct arena *mem);
 
 #endif

@@ -6,21 +6,21 @@
 #include "core/mesh/canary_analysis.h"
 #include "core/mesh/mesh_traffic.h"
 
-#define PART_OUT 3  /* at most one of so many endpoints is left out */
-#define SLOW     3u /* times as long as usual, and it gets nothing */
+#define PART_OUT 3  /* at most 1/N of the endpoints are ejected */
+#define SLOW     3u /* above N times the typical latency, the weight is 0 */
 #define MILLI    1000u
-#define STEADY   8u /* weights that differ by less than one in so many stay */
+#define STEADY   8u /* weight changes of up to 1/N are ignored */
 
 #define LOST_MAX      256u
 #define REPEAT_MS     200u
-#define LIMIT_ANSWERS 16u /* of so many the quickest is looked at */
-#define LIMIT_IN_HAND 8u  /* with less in hand nothing is overloaded */
-#define USUAL         64u /* answers, about, whose mean is the usual one */
+#define LIMIT_ANSWERS 16u /* responses per evaluation of a limit */
+#define LIMIT_IN_HAND 8u  /* no overload with fewer requests in flight */
+#define USUAL         64u /* responses in the moving average of the latency */
 #define PPM           1000000u
-#define SHARE_OF      32u     /* answers, about, of which the share of errors is taken */
-#define BAD_PPM       250000u /* with so many more errors than twice those of all it is left out */
+#define SHARE_OF      32u     /* responses in the moving average of the error rate */
+#define BAD_PPM       250000u /* eject at twice the mean error rate plus this */
 
-/* ---- what happened ---- */
+/* ---- recording results ---- */
 
 static void note_end(struct mesh_server *server, bool good, uint32_t now_ms)
 {
@@ -46,15 +46,15 @@ static void note_server(struct mesh_server *server, const struct request *r, uin
         server->pace = pace_after(server->pace, now_ms, r->took_us);
 }
 
-/* How many requests one line stands for: some lines are lost when many come at once. Those of a former worker come
- * between those of the present one, and lines of two threads change places. */
+/* Returns how many requests a log line represents, since lines are lost in bursts. It tolerates lines from an old
+ * worker, which has other sequence numbers, and reordering between threads. */
 static uint32_t lines_since(struct mesh_numbers *n, uint32_t number)
 {
     uint32_t ahead = number - n->number, behind = n->number - number;
     bool known = n->number && number;
 
     if (known && behind < LOST_MAX)
-        return 0; /* it was taken for lost */
+        return 0; /* already counted as lost */
     n->number = number ? number : n->number;
     return known && ahead < LOST_MAX ? ahead : 1;
 }
@@ -129,11 +129,11 @@ void steering_failed(struct mesh_service *s, const struct ulid *id, uint64_t tim
         note_end(server, /* good= */ false, now_ms);
 }
 
-/* ---- who is left out ---- */
+/* ---- ejection ---- */
 
-struct all { /* of the endpoints of one service, or of one of its trials */
+struct all { /* totals for the endpoints of a service, or of one of its canaries */
     uint32_t wanted, out, slow;
-    uint64_t bad_ppm; /* of all together */
+    uint64_t bad_ppm;
 };
 
 static bool is_slow(const struct mesh_service *s, const struct mesh_server *server, uint32_t now_ms)
@@ -178,8 +178,8 @@ static uint32_t within(uint64_t value, uint32_t least, uint32_t most)
     return value < least ? least : value > most ? most : (uint32_t)value;
 }
 
-/* One over its pace. What has not been asked for long seems fast, so nobody counts as more than twice as fast as usual:
- * else all would go there before its first answer comes. */
+/* The weight is inversely proportional to the latency estimate. An unused endpoint's estimate decays, so the weight
+ * is capped at twice the typical one. Otherwise it would get all requests until its first response. */
 static uint32_t by_pace(const struct mesh_service *s, const struct mesh_server *server,
                         const struct all *all, uint32_t now_ms)
 {
@@ -204,7 +204,7 @@ static uint32_t weight_of(const struct mesh_service *s, const struct mesh_server
         by = by_pace(s, server, all, now_ms);
         if (!by || !share)
             return 0;
-        /* Whatever errors it gave: only who is asked can do better. */
+        /* Errors never reduce the weight to 0: an endpoint needs requests to recover. */
         by = by * (PPM - server->bad_ppm) / PPM * (share < MESH_WEIGHT ? share : MESH_WEIGHT);
         return within(by / MESH_WEIGHT, 1, MESH_WEIGHT_MAX);
     case BALANCING_WEIGHTED:
@@ -217,7 +217,7 @@ static uint32_t weight_of(const struct mesh_service *s, const struct mesh_server
     return MESH_WEIGHT;
 }
 
-/* Each change is a command: small ones are not worth it. */
+/* Each change costs a runtime command, so small ones are skipped. */
 static bool differs(uint32_t a, uint32_t b)
 {
     uint32_t apart = a > b ? a - b : b - a;
@@ -236,8 +236,8 @@ static uint32_t root(uint32_t value)
     return r;
 }
 
-/* Where requests wait for each other, the quickest of many has waited, too; where some take long by themselves, others
- * do not. So it is the quickest one that is looked at. */
+/* Uses the fastest of several responses: queueing delays all requests, whereas inherently slow requests do not
+ * affect the minimum. */
 static void limit(const struct mesh_service *s, struct mesh_server *server)
 {
     if (server->answers < LIMIT_ANSWERS)
@@ -248,17 +248,18 @@ static void limit(const struct mesh_service *s, struct mesh_server *server)
     if (!server->best_us || least_us < server->best_us)
         server->best_us = least_us;
     else
-        server->best_us += server->best_us / MILLI; /* it may have become slower for good */
+        /* Drift upwards, in case it has become permanently slower. */
+        server->best_us += server->best_us / MILLI;
     uint64_t gradient = (uint64_t)server->best_us * 5 / 4 * MILLI / least_us;
 
     if (!server->limit) {
-        /* As many as it can do: what it has in hand, by how much longer that takes than it need. */
+        /* Estimate the capacity: the requests in flight, divided by the slowdown. */
         if (server->in_hand_milli > LIMIT_IN_HAND * MILLI && least_us / 2 > server->best_us)
             server->limit = within(server->in_hand_milli * gradient / MILLI / MILLI,
                                    STEERING_LIMIT_MIN, STEERING_LIMIT);
         return;
     }
-    /* It has less to do than it could. While others are full all that waits would go there at once. */
+    /* Lift an underused limit, unless the service is saturated: the whole queue would then go to this endpoint. */
     if (gradient >= MILLI && !s->numbers.full &&
         server->in_hand_milli < server->limit * MILLI / 2) {
         server->limit = 0;
@@ -269,8 +270,8 @@ static void limit(const struct mesh_service *s, struct mesh_server *server)
                            STEERING_LIMIT_MIN, STEERING_LIMIT_MAX);
 }
 
-/* HAProxy counts WebSockets and streams against a limit, while only completed requests are measured here. If they hold
- * its places, nothing completes that could raise it. */
+/* HAProxy counts WebSockets and streams against a limit, while only completed requests are measured here. If they
+ * use up the limit, no request completes that could raise it. */
 static void expire_limit(struct mesh_server *server, uint32_t now_ms)
 {
     if (!server->limit || server->in_hand_milli >= server->limit * MILLI / 2)
@@ -279,7 +280,7 @@ static void expire_limit(struct mesh_server *server, uint32_t now_ms)
         server->limit = 0;
 }
 
-/* ---- settling ---- */
+/* ---- the periodic update ---- */
 
 static void judge(struct mesh_server *server, const struct all *all, uint32_t now_ms)
 {
@@ -322,7 +323,7 @@ static void settle(struct mesh_service *s, uint32_t now_ms, uint32_t elapsed_ms)
         struct mesh_server *server = &s->servers[i];
         uint64_t in_hand_milli = server->busy_us / (elapsed_ms ? elapsed_ms : 1);
 
-        /* A mean over some of these, since few requests end in one. */
+        /* A moving average over about 8 intervals, since few requests complete in each. */
         server->in_hand_milli =
             (uint32_t)((7 * (uint64_t)server->in_hand_milli + within(in_hand_milli, 0, 1u << 30)) /
                        8);

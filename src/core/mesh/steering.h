@@ -4,12 +4,11 @@
  * Computes the weights and limits of endpoints in HAProxy from their recent results. It follows the rules of
  * src/core/balance, as libkith does.
  *
- *   adaptive       HAProxy picks the endpoint with the fewest requests in flight for its weight. The weight is the
- *                  inverse of the latency estimate, a peak EWMA. An idle endpoint would get requests however slow it
- *                  is, so one that takes three times the usual time has weight 0 until its estimate has decayed
- *                  (endpoint_stats.h). That applies to at most a third of the endpoints
- *   response-time  round robin, with these weights
- *   others         the registry's weight, or equal weights
+ * With `adaptive`, HAProxy picks the endpoint with the fewest requests in flight for its weight. The weight is the
+ * inverse of the latency estimate, a peak EWMA. An idle endpoint would get requests however slow it is, so one that
+ * takes three times the usual time has weight 0 until its estimate has decayed (endpoint_stats.h). That applies to at
+ * most a third of the endpoints. `response-time` is round robin with weights by latency. The other modes use the
+ * registry's weight, or equal weights.
  *
  * In every mode an ejected endpoint has weight 0. It is ejected after consecutive errors, or when it has many more
  * errors than the others. The limit is a third of the endpoints, but at least one, and never the last. Beyond that all
@@ -23,28 +22,29 @@
  * STEERING_UNUSED_MS.
  *
  * Retries have a budget (core/balance/budget.h), so that they do not overwhelm a failing service. When it is used up,
- * only connection failures are retried for STEERING_BARE_MS.
+ * only connection failures are retried for STEERING_NO_RETRIES_MS.
  *
  * Times are 32-bit milliseconds of any clock, as in src/core/balance.
  */
 #include "core/mesh/requests.h"
 
-#define STEERING_EVERY_MS  50    /* at most so often, */
-#define STEERING_IDLE_MS   60000 /* until nothing has been asked for so long */
+#define STEERING_EVERY_MS  50    /* minimum interval between updates */
+#define STEERING_IDLE_MS   60000 /* updates stop after this long without requests */
 #define STEERING_BARE_MS   10000
-#define STEERING_FULL_MS   5000 /* after the last refusal limits may go */
+#define STEERING_FULL_MS   5000 /* a service counts as saturated for this long after a refusal */
 #define STEERING_UNUSED_MS 2000
-#define STEERING_LIMIT     20 /* the first one, at most */
+#define STEERING_LIMIT     20 /* upper bound of an endpoint's first limit */
 #define STEERING_LIMIT_MIN 4
 #define STEERING_LIMIT_MAX 200
 
-/* A request has ended. */
+/* Records a completed request. */
 void steering_note(struct mesh *m, const struct request *r, uint32_t now_ms);
-/* So many requests failed at an endpoint, and were sent to another one, which HAProxy tells by counters only. */
+/* Records `times` failures at an endpoint that were retried elsewhere. HAProxy reports these only in its counters. */
 void steering_failed(struct mesh_service *s, const struct ulid *server, uint64_t times,
                      uint32_t now_ms);
 
-/* `elapsed_ms` since the last time. True: some service goes on being active, so this is to be called again. */
+/* Recomputes weights and limits. `elapsed_ms` is the time since the last call. Returns true while a service is
+ * active and needs further calls. */
 bool steering_settle(struct mesh *m, uint32_t now_ms, uint32_t elapsed_ms);
 
 #endif

@@ -107,7 +107,8 @@ static struct bytes host_of(struct bytes endpoint)
 
         return bytes_of(endpoint.data + 1, close ? (size_t)(close - endpoint.data) - 1 : 0);
     }
-    if (!colon || memchr(colon + 1, ':', (size_t)(end - colon) - 1)) /* an IPv6 address alone */
+    /* No port, or a bare IPv6 address. */
+    if (!colon || memchr(colon + 1, ':', (size_t)(end - colon) - 1))
         return endpoint;
     return bytes_of(endpoint.data, (size_t)(colon - endpoint.data));
 }

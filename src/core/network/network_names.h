@@ -1,6 +1,7 @@
 #ifndef KITH_NETWORK_NETWORK_NAMES_H
 #define KITH_NETWORK_NETWORK_NAMES_H
-/* What a container of this host resolves, according to a plan. The DNS server and /etc/hosts both use this. */
+/* Name resolution for this host's containers, according to a network plan. The DNS server and /etc/hosts both use
+ * it. Results borrow from the plan. */
 #include "core/wire/gen/network.h"
 #include "lib/base/buf.h"
 
@@ -26,7 +27,7 @@ struct name_span network_names_find(const struct network_plan *p,
 /* A program cannot bind a service address, so a container gets its own address for its own service. */
 uint32_t network_names_address(const struct plan_container *asker, const struct plan_name *name);
 
-/* The host name of a container that the asker may reach; empty: there is none at this address. */
+/* The host name of the container at this address, if `client` may reach it; otherwise empty. */
 struct bytes network_names_reverse(const struct network_plan *p, const struct plan_container *asker,
                                    uint32_t address);
 

@@ -35,7 +35,7 @@ static inline uint32_t ipv4_mask(uint32_t bits)
     return bits ? UINT32_MAX << (32 - bits) : 0;
 }
 
-/* In a list that is in ascending order. */
+/* Binary search in an ascending list. */
 bool ipv4_listed(const uint32_t *list, uint32_t n, uint32_t address);
 void ipv4_sort(uint32_t *list, uint32_t n);
 
@@ -55,7 +55,7 @@ static inline bool range_has(struct network_range r, uint32_t address)
     return (address & ipv4_mask(r.bits)) == r.base;
 }
 
-static inline uint32_t range_services(struct network_range r) /* how many addresses */
+static inline uint32_t range_services(struct network_range r) /* the number of service addresses */
 {
     return 1u << (30 - r.bits);
 }

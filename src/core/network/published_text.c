@@ -17,7 +17,7 @@ static struct bytes take_last(struct bytes *text, uint8_t separator, bool *ret_f
     return last;
 }
 
-/* 0: it is no port. */
+/* Returns 0 for an invalid port. */
 static uint16_t read_port(struct bytes text)
 {
     uint64_t port;

@@ -4,7 +4,7 @@
 #include "core/wire/gen/network.h"
 #include "lib/base/buf.h"
 
-/* Fills all of *ret but `local`; its address borrows from the text. NULL, or what is wrong. */
+/* Sets all fields of *ret except `local`. The address borrows from `text`. Returns NULL, or an error message. */
 const char *published_text_read(struct published_port *ret, struct bytes text);
 void published_text_write(struct buf *out, const struct published_port *port);
 

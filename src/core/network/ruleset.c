@@ -301,8 +301,8 @@ static void write_pick_chain(struct buf *out, const struct ruleset_element *e)
     buf_byte(out, '\n');
 }
 
-struct
-    writer { /* joins consecutive elements of one set into one command, which nft parses faster */
+/* Joins consecutive elements of one set into one command, which nft parses faster. */
+struct writer {
     struct buf *out;
     bool adds;
     uint32_t open; /* the set of the unfinished command; SETS: none */
@@ -319,7 +319,7 @@ static void write_element(struct writer *w, const struct ruleset_element *e)
 {
     if (w->open != e->set)
         finish(w);
-    if (is_chain(e->set)) { /* an unused one is harmless, so none is deleted */
+    if (is_chain(e->set)) { /* an unused chain is harmless, so chains are never deleted */
         if (w->adds)
             write_pick_chain(w->out, e);
         return;
@@ -407,7 +407,7 @@ void ruleset_write(struct buf *out, const struct ruleset *r, const struct bytes 
     }
     write_chains(out);
     for (uint32_t i = 0; i < closed_n; i++) {
-        /* nft has no way to quote these two. */
+        /* nft cannot quote these two characters. */
         if (closed[i].len && !memchr(closed[i].data, '"', closed[i].len) &&
             !memchr(closed[i].data, '*', closed[i].len))
             buf_printf(out, "add element " TABLE " closed { \"" BYTES_FMT "\" }\n",

@@ -21,24 +21,24 @@
 
 struct ruleset_element;
 
-struct ruleset { /* a zeroed one is valid and empty */
+struct ruleset { /* valid and empty when zeroed */
     struct network_range range;
     uint32_t block;
     struct ruleset_element *elements; /* ordered by set and key */
     uint32_t elements_n;
 };
 
-/* Replaces what *r holds. */
+/* Replaces the content of *r. */
 void ruleset_make(struct ruleset *r, const struct network_plan *p);
 void ruleset_deinit(struct ruleset *r);
 
-/* The whole table, in place of its present content. `closed` are the links that did not forward packets before Kith
- * turned forwarding on. With `recreate` the table is deleted first, which also removes definitions of other versions,
- * but may fail connections that are being made at that moment. */
+/* Writes the transaction that replaces the whole table. `closed` are the links that did not forward packets before
+ * Kith turned forwarding on. With `recreate` the table is deleted first, which also removes definitions of other
+ * versions, but may fail connections that are being made at that moment. */
 void ruleset_write(struct buf *out, const struct ruleset *r, const struct bytes *closed,
                    uint32_t closed_n, bool recreate);
 
-/* The transaction that turns one into the other; nothing if they are equal. Range and block must be the same. */
+/* Writes the transaction that turns `from` into `to`; nothing if they are equal. Range and block must be the same. */
 void ruleset_write_change(struct buf *out, const struct ruleset *from, const struct ruleset *to);
 
 #endif

@@ -1,43 +1,45 @@
 #ifndef KITH_PEER_END_H
 #define KITH_PEER_END_H
 /*
- * How a peer shuts down. There are three triggers: stop (services keep running, to be adopted), leave (local instances
- * stop first, and other hosts take over), and a halt of the whole cluster (requested by a row).
+ * The stages of a peer's shutdown. There are three triggers: stop (services keep running, to be adopted by the next
+ * daemon), leave (local instances stop first, and other hosts take over), and a halt of the whole cluster (requested by
+ * a row).
  *
- * leaving -> local instances have stopped -> goodbye sent -> PEER_END_LINGER for its delivery -> exit. A peer that
- * stops temporarily announces that, and waits for nothing else.
+ * The peer waits for its instances to stop, announces its departure (the "goodbye"), lingers for TERMINATION_LINGER so
+ * that the announcement is delivered, and exits. A peer that stops temporarily announces that without waiting for its
+ * instances.
  */
 #include "lib/base/time.h"
 
 #include <stdbool.h>
 
-/* How long the last frames have to get out before sockets close. */
+/* Time for the last frames to be sent before the sockets close. */
 #define PEER_END_LINGER (300 * KITH_MS)
-/* A leave waits this long for services to stop; then it goes on, and what still runs is left
- * running. */
+/* A leave waits this long for instances to stop. Any that remain are left running. */
 #define PEER_END_TIMEOUT (120 * KITH_SEC)
-/* It waits longer for an instance with a longer grace period: this long after the instance is due to be killed. */
+/* A longer grace period extends the wait, until this long after the instance is due to be killed. */
 #define PEER_END_AFTER_KILL (15 * KITH_SEC)
 
 enum end_stage { END_NONE, END_LEAVING, END_GOODBYE, END_EXIT, END_OVER };
 
-struct end { /* a zeroed one is valid: running */
+struct end { /* valid when zeroed: running */
     enum end_stage stage;
-    bool leave;        /* says goodbye and is not expected back */
-    kith_time back_us; /* says goodbye and is expected back within so long; 0: it is not */
+    bool leave;        /* announce a permanent departure */
+    kith_time back_us; /* if not 0, announce a return within this time */
     kith_time at_us;   /* deadline of this stage */
 };
 
-void end_stop(struct end *e); /* services stay, exit at once */
-/* The same, and others hear of it first. Told once more, or told to leave before, it ends at once. */
+void end_stop(struct end *e); /* exits immediately; services keep running */
+/* Stops after announcing a return within back_us. If a shutdown is already in progress, exits immediately. */
 void end_pause(struct end *e, kith_time now_us, kith_time back_us);
-void end_leave(struct end *e, kith_time now_us); /* leave or halt; a second one changes nothing */
+void end_leave(struct end *e, kith_time now_us); /* leave or halt; ignored during a shutdown */
 bool end_awaits_instances(const struct end *e);
-/* While end_awaits_instances(): an instance is within its grace period until kill_us. */
+/* Extends the wait for an instance whose grace period lasts until kill_us. Call it only while
+ * termination_awaits_instances(). */
 void end_extend(struct end *e, kith_time kill_us);
 
-/* Moves on when the stage's condition is met. The caller acts on what it returns: END_GOODBYE: say
- * goodbye now; END_EXIT: end now; END_NONE: nothing to do. Each is returned once. */
+/* Advances the stage if its condition is met. `idle`: all instances have stopped. Returns the caller's next action:
+ * TERMINATION_GOODBYE or TERMINATION_EXIT (each at most once), or TERMINATION_NONE. */
 enum end_stage end_next(struct end *e, kith_time now_us, bool idle);
 kith_time end_deadline(const struct end *e);
 

@@ -16,7 +16,7 @@ static void pong(struct turn *t, const struct incoming *in)
     buf_deinit(&payload);
 }
 
-/* `list` has room for it. */
+/* `list` must have a free entry. */
 static void add(struct info *info, struct counter *list, struct bytes name, uint64_t value)
 {
     list[info->counters_n++] = (struct counter){.name = name, .value = (int64_t)value};
@@ -74,7 +74,7 @@ static void add_machine(struct info *info, const struct info_about *about, const
     info->counters = out;
 }
 
-/* Frames and bytes by lane, and what the world around counts. */
+/* Adds frames and bytes by lane, and the counters from outside the state machine. */
 static void add_traffic(struct info *info, const struct info_about *about, const struct turn *t,
                         const struct event_counted *counted, struct arena *mem)
 {

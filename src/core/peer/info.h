@@ -8,7 +8,7 @@
 #include "core/control/control.h"
 #include "core/gossip/gossip.h"
 
-#define INFO_ASKS_MAX 16 /* that wait for one sample; more are refused as busy */
+#define INFO_ASKS_MAX 16 /* requests waiting for EVENT_COUNTED; more fail as busy */
 
 struct info_ask {
     uint64_t route, correlation;
@@ -20,18 +20,19 @@ struct info_about {
     uint64_t steps;
     uint64_t store_failures;
     uint64_t outbox_count, outbox_dropped;
-    struct post_count
-        received[POST_LANES]; /* by the lane that the frame says, if it is one of ours */
+    /* Indexed by the envelope's lane. Unknown lanes are not counted. */
+    struct post_count received[POST_LANES];
     struct info_ask asks[INFO_ASKS_MAX];
     size_t asks_n;
 };
 
-void info_count(struct info_about *about, enum wire_lane lane, size_t bytes); /* a frame came in */
+/* Counts a received frame. */
+void info_count(struct info_about *about, enum wire_lane lane, size_t bytes);
 
-/* Takes get_info and ping. False: another kind of request. */
+/* Handles get_info and ping. Returns false for other message kinds. */
 bool info_receive(struct info_about *about, struct turn *t, const struct incoming *in);
 
-/* Answers all who asked. */
+/* Handles EVENT_COUNTED: responds to all waiting requests. */
 void info_counted(struct info_about *about, const struct gossip *gossip,
                   const struct control *control, const struct members *members, struct turn *t,
                   const struct event_counted *counted);

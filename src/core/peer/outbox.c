@@ -4,8 +4,7 @@
 
 #include <assert.h>
 
-/* One list for each token that is awaited, oldest first: all of a batch is released together, and
- * its memory with it. */
+/* The effects that wait for one store token, in a list sorted by token. They are released and freed together. */
 struct waiting {
     uint64_t token;
     struct effects effects;
@@ -47,8 +46,7 @@ static bool may_be_dropped(enum effect_kind kind)
            kind == EFFECT_LOG;
 }
 
-/* The list of this token; tokens are awaited in growing order, save for what was put off by a
- * failure. */
+/* Finds or inserts the entry for this token. */
 static struct waiting *list_of(struct outbox *o, uint64_t token)
 {
     struct waiting **at = &o->first;
@@ -88,7 +86,7 @@ void outbox_pass(struct outbox *o, struct effects *from, struct effects *ret)
             keep(o, effect);
     }
     from->count = due;
-    if (ret->count == 0) /* of nearly every step */
+    if (ret->count == 0) /* the common case */
         effects_swap(from, ret);
     else
         effects_move(ret, from);

@@ -41,7 +41,7 @@ struct paced_row pacing_classify(const struct row *row)
                               .of_start = starts || precedes_starts(row)};
 }
 
-/* `changing`: more own rows are likely. */
+/* `changing`: this host is likely to write more rows. */
 static void continue_surge(struct pacing *p, bool changing, kith_time now_us)
 {
     if (now_us >= p->resumable_until_us)

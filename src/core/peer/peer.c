@@ -1,12 +1,14 @@
 /*
  * One step of a peer:
  *
- *   1. the event goes to the part that owns it;
- *   2. parts hear of every row that changed, and may write more, until nothing changes;
- *   3. rows written here go to the others as soon as they are on disk here;
- *   4. the step's writes leave as one store batch; after a frame behind which there are more, these two
- *      wait for the last of them, so that a burst costs one batch and few messages. They also wait for pacing.h;
- *   5. what waits for a batch stays in the outbox, the rest leaves.
+ * 1. The event goes to the part that owns it.
+ * 2. The parts are notified of every changed row, and may write more, until nothing changes.
+ * 3. Rows written here are broadcast once they are on disk.
+ * 4. The step's writes become one store batch.
+ * 5. Effects that depend on a batch stay in the outbox, and the rest are returned.
+ *
+ * In a burst of frames, 3 and 4 wait for the last frame, so that the burst costs one batch and few messages. pacing.h
+ * can delay them too.
  */
 #include "core/peer/peer.h"
 
@@ -43,27 +45,26 @@ struct peer {
     struct gossip *gossip;
     struct control *control;
     struct outbox *outbox;
-    struct contents *shared; /* borrowed; NULL */
-    struct effects step;     /* of the step under way, before the outbox */
+    struct contents *shared; /* borrowed; may be NULL */
+    struct effects step;     /* the current step's effects, before the outbox */
     struct buf name, version;
     struct end end;
     struct info_about about;
     struct store_watch disk;
     struct pacing pacing;
-    kith_time state_at_us; /* when the state or the members want the time */
-    bool resets;           /* it restarts with an empty state, and waits only for the disk */
-    bool backing_up;       /* before that */
+    kith_time state_at_us; /* next deadline of `state` and `members`, monotonic */
+    bool resets;           /* about to restart with an empty state; handles only disk events */
+    bool backing_up;       /* the backup before that reset is in progress */
 };
 
-/* Rows that parts write in answer to rows settle in a few rounds; more means two parts undo each
- * other. */
+/* Rows that the parts write in response to other rows settle in a few rounds. More rounds mean that two parts undo
+ * each other's writes. */
 #define SETTLE_ROUNDS_MAX 64
 
 /* ---- messages that cross a bridge ---- */
 
-/* Topics that cross bridges: connects gossip, which has the messages, to control, which has the bridges. */
-
-/* Once all rows of the step have settled. */
+/* Exchanges topic messages between gossip and control, which owns the bridges to other clusters. Call it after the
+ * step's rows have settled. */
 static void peer_cross(struct gossip *g, struct control *c, struct turn *t)
 {
     const struct topic_message *message, *heard;
@@ -131,7 +132,7 @@ const struct members *peer_members(const struct peer *p)
     return p->members;
 }
 
-/* What every part gets for this event. */
+/* Builds the context that every part gets for this event. */
 static struct turn peer_turn(struct peer *p, const struct event *event)
 {
     return (struct turn){
@@ -161,8 +162,8 @@ static struct bytes local(const struct event_start *s, const char *name)
     return (struct bytes){0};
 }
 
-/* Each start has an incarnation larger than any before, stored before anyone hears it: so own rows
- * never repeat a version, whatever the last run had not written down. */
+/* Each start has a higher incarnation than any before, which is stored before it is sent. So this peer's rows never
+ * repeat a version, even if the last run lost writes. */
 static uint64_t next_incarnation(const struct state *state, const struct event_start *s)
 {
     uint64_t last = 0, row = state_major(state, TABLE_ID_MEMBER, ulid_bytes(&s->node));
@@ -170,7 +171,7 @@ static uint64_t next_incarnation(const struct state *state, const struct event_s
     if (stored.len == sizeof(last))
         memcpy(&last, stored.data, sizeof(last));
     last = row > last ? row : last;
-    /* Rows up to the verdict's incarnation are dropped if it says that this host was forgotten (core_forget()). */
+    /* A verdict that marks this host as forgotten drops its rows up to the verdict's incarnation (core_forget()). */
     if (state_major(state, TABLE_ID_VERDICT, ulid_bytes(&s->node)) == last + 1)
         last++;
     return last + 1;
@@ -199,7 +200,7 @@ static void load(struct peer *p, const struct event *event)
     members_remembered(p->members, event->wall_us);
 }
 
-/* EVENT_START: makes the parts, loads what was stored, and starts them. */
+/* Handles EVENT_START: creates the parts, loads the stored state, and starts them. */
 static void peer_start(struct peer *p, const struct event *event)
 {
     const struct event_start *s = &event->start;
@@ -328,7 +329,7 @@ static void stop(struct peer *p, struct turn *t, bool leave, kith_time back_us)
 {
     control_stop(p->control, t);
     if (!leave && (back_us == 0 || members_alive(p->members) <= 1)) {
-        end_stop(&p->end); /* nobody would hear of it */
+        end_stop(&p->end); /* nothing to announce, or no peer to receive it */
         return;
     }
     if (!leave) {
@@ -349,7 +350,7 @@ static void pass_time(struct peer *p, struct turn *t)
     state_time(p->state);
 }
 
-/* What the host tells others of its load says also whether its disk takes writes. */
+/* The load report also signals a stalled disk to the other hosts. */
 static void take_sample(struct peer *p, struct turn *t, struct event_sample sample)
 {
     store_watch_sample(&p->disk, t);
@@ -366,7 +367,7 @@ static void take_link(struct peer *p, struct turn *t, const struct event_link *l
     control_link(p->control, link);
 }
 
-/* What was read out of this host's files. */
+/* Dispatches the results of file operations on this host. */
 static void take_read(struct peer *p, struct turn *t, const struct event *event)
 {
     if (event->kind == EVENT_LOG_READ)
@@ -483,7 +484,7 @@ static void tell_row(struct peer *p, struct turn *t, const struct row *row,
         stream_gate_member(p->members, t, before);
 }
 
-/* Those that were to be back by now. */
+/* Notifies the parts of restarting members that have not returned in time. */
 static bool tell_overdue(struct peer *p, struct turn *t)
 {
     struct member before;
@@ -493,8 +494,8 @@ static bool tell_overdue(struct peer *p, struct turn *t)
     return any;
 }
 
-/* Lets every part hear of every changed row. False: none had changed. What parts write meanwhile is in
- * the next list; rows that it replaces stay readable for the rest of the step. */
+/* Notifies the parts of every changed row. Returns false if nothing has changed. Their own writes go into the next
+ * list of changes, and replaced rows stay readable for the rest of the step. */
 static bool tell(struct peer *p, struct turn *t)
 {
     const struct row *const *rows;
@@ -508,7 +509,7 @@ static bool tell(struct peer *p, struct turn *t)
     return tell_overdue(p, t) || n > 0;
 }
 
-/* Whoever may listen no longer unsubscribes, as if by itself. */
+/* Injects an unsubscribe request for each client that has lost its permission. */
 static void end_subscriptions(struct peer *p, struct turn *t)
 {
     struct incoming in;
@@ -516,7 +517,7 @@ static void end_subscriptions(struct peer *p, struct turn *t)
         (void)gossip_receive(p->gossip, t, &in);
 }
 
-/* Until no row changes and nothing is left to decide. */
+/* Iterates until no row changes and control has nothing left to decide. */
 static void settle(struct peer *p, struct turn *t)
 {
     for (int round = 0; round < SETTLE_ROUNDS_MAX; round++) {
@@ -538,7 +539,7 @@ static void back_up_first(struct peer *p, struct turn *t)
     effects_add(t->out, &(struct effect){.kind = EFFECT_BACKUP, .backup.path = bytes_str(name)});
 }
 
-/* Once the disk has none of its rows, the daemon starts once more. */
+/* Empties the state. The daemon restarts once that is on disk. */
 static void begin_anew(struct peer *p, struct turn *t, struct bytes backup_error)
 {
     uint64_t stamp;
@@ -566,8 +567,8 @@ static void push(struct peer *p, struct turn *t)
     buf_deinit(&rows);
 }
 
-/* While the disk refuses writes, or is far behind, nothing is pushed either: what goes out then is what is stored
- * then. */
+/* While the disk fails or is far behind, rows are not pushed either, so that the versions sent later are the ones
+ * that were stored. */
 static void push_and_store(struct peer *p, struct turn *t)
 {
     if (p->backing_up || !store_watch_takes(&p->disk, t)) {
@@ -583,7 +584,7 @@ static void push_and_store(struct peer *p, struct turn *t)
         state_take_batch(p->state, t->out);
 }
 
-/* Moves the end of the run on. True: the daemon ends with this step. */
+/* Returns true if the daemon exits with this step. */
 static bool end(struct peer *p, struct turn *t)
 {
     if (control_halted(p->control))
@@ -602,7 +603,8 @@ static bool end(struct peer *p, struct turn *t)
     }
 }
 
-/* The wall clock may be stepped at any time: what it says is translated again in every step. */
+/* Converts the wall-clock deadlines to monotonic time. This is redone in every step, because the wall clock may
+ * jump. */
 static kith_time state_at(const struct peer *p, const struct event *event)
 {
     kith_time at_us =
@@ -610,7 +612,7 @@ static kith_time state_at(const struct peer *p, const struct event *event)
     if (at_us == KITH_NEVER)
         return KITH_NEVER;
     if (event->kind == EVENT_TIME && at_us <= event->wall_us)
-        return KITH_NEVER; /* it waits for the disk, which says when */
+        return KITH_NEVER; /* blocked on the disk, whose next event wakes the peer */
     kith_time left_us = at_us > event->wall_us ? at_us - event->wall_us : 0;
     return left_us < KITH_NEVER - event->now_us ? event->now_us + left_us : KITH_NEVER;
 }
@@ -623,7 +625,7 @@ static void follow_surge(struct peer *p, const struct turn *t)
     control_surge(p->control, p->pacing.surge_until_us);
 }
 
-/* An event and all that follows from it. True: the daemon ends. */
+/* Handles an event and all its consequences. Returns true if the daemon exits. */
 static bool live(struct peer *p, struct turn *t, const struct event *event, struct effects *ret)
 {
     uint64_t stamp;

@@ -20,19 +20,19 @@ struct journal;
 struct loads;
 struct peer;
 
-/* shared: contents of rows held in common with other peers of this process and cluster (state.h), borrowed until
- * peer_free(); NULL: its own. */
+/* `shared` is a pool of row contents for the peers of one cluster in this process (state.h), borrowed until
+ * peer_free(). With NULL the peer has its own. */
 struct peer *peer_new(struct contents *shared);
 void peer_free(struct peer *p);
 
-/* Appends to *ret, which the caller resets between steps. 0, or negative: an unexpected failure that is
- * only handed on. The first event must be EVENT_START, and no other may be. */
+/* Handles one event and appends its effects to *ret, which the caller resets between steps. Returns 0; negative
+ * values are reserved for unexpected failures. The first event, and only the first, must be EVENT_START. */
 int peer_step(struct peer *p, const struct event *event, struct effects *ret);
 
-/* When EVENT_TIME is wanted: monotonic, KITH_NEVER for not at all. It may lie in the past. */
+/* The monotonic time at which the next EVENT_TIME is due, or KITH_NEVER. It may be in the past. */
 kith_time peer_deadline(const struct peer *p);
 
-/* For checkers and `kith-sim`: what this peer holds. Borrowed until the next step. */
+/* Read access for invariant checkers and `kith-sim`. The results are valid until the next step. */
 const struct state *peer_state(const struct peer *p);
 const struct members *peer_members(const struct peer *p);
 const struct loads *peer_loads(const struct peer *p);

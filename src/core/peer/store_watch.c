@@ -21,7 +21,8 @@ void store_watch_failed(struct store_watch *w, struct turn *t)
     w->waits = true;
 }
 
-/* Counts samples, not time: after a pause of the whole process the disk's answer is there, but not told yet. */
+/* Counts samples, not time: after the whole process was paused, a write may be complete although its event has not
+ * been delivered yet. */
 void store_watch_sample(struct store_watch *w, struct turn *t)
 {
     w->still = state_behind(t->state) > 0 ? w->still + 1 : 0;

@@ -7,36 +7,37 @@
  */
 #include "core/state/turn.h"
 
-/* After a failed store: how long until it is tried again. */
+/* Delay before a failed store is retried. */
 #define STORE_WATCH_RETRY (500 * KITH_MS)
-/* Batches that the disk may be behind. While it stands still rows are gathered beyond that, each once however often it
- * changes, in place of ever more batches. As many as go into one commit (daemon/writer.h). */
+/* The limit of outstanding batches, equal to the number that fit into one commit (daemon/writer.h). Beyond it,
+ * changed rows are coalesced in memory instead of forming more batches. */
 #define STORE_WATCH_BEHIND_MAX 256
-/* Samples of the host in a row, about one a second, in which nothing that waits came onto the disk: it stands still. */
+/* The disk counts as stalled after this many consecutive host samples (about one a second) with batches outstanding
+ * and none completed. */
 #define STORE_WATCH_STILL 10
 
-struct store_watch {    /* a zeroed one is valid: all is well */
-    kith_time after_us; /* no batch leaves before: the disk failed lately */
-    bool waits;         /* one waits for that */
-    bool refusing;      /* changes */
-    unsigned still;     /* samples since the disk took a batch, while some wait */
+struct store_watch {    /* valid when zeroed: healthy */
+    kith_time after_us; /* after a failure, no batch is issued before this time */
+    bool waits;
+    bool refusing;  /* requests for changes are refused */
+    unsigned still; /* samples without progress while batches are outstanding */
 };
 
 void store_watch_stored(struct store_watch *w, struct turn *t);
 void store_watch_failed(struct store_watch *w, struct turn *t);
 void store_watch_sample(struct store_watch *w, struct turn *t);
 
-/* The disk takes no writes. */
+/* True while the disk is failing or stalled. */
 static inline bool store_watch_is_still(const struct store_watch *w)
 {
     return w->refusing;
 }
 
-/* Whether the next batch may leave now. */
+/* Whether the next batch may be issued now. */
 bool store_watch_takes(struct store_watch *w, const struct turn *t);
 kith_time store_watch_deadline(const struct store_watch *w);
 
-/* A change that cannot be acknowledged is better refused at once. True: this was one, and it was answered. */
+/* Fails a request for a change immediately if the disk cannot store it. Returns true if an error response was sent. */
 bool store_watch_refuses(const struct store_watch *w, struct turn *t, const struct incoming *in);
 
 #endif

@@ -7,11 +7,11 @@
 #include "core/state/members.h"
 #include "core/state/turn.h"
 
-/* Takes stream_open. False: another kind. The frame is the one that `in` was made of. */
+/* Handles stream_open. `in` must be decoded from `frame`. Returns false for other message kinds. */
 bool stream_gate_receive(const struct members *members, struct turn *t, const struct incoming *in,
                          const struct event_frame *frame);
 
-/* A member changed: one that does not live any more loses its streams. */
+/* Closes the streams of a member that is no longer alive. Call it when a member has changed. */
 void stream_gate_member(const struct members *members, struct turn *t, const struct member *before);
 
 #endif

@@ -26,7 +26,7 @@ void armor_write(struct buf *out, const char *label, struct bytes content)
     buf_printf(out, "-----END %s-----\n", label);
 }
 
-/* Where `what` starts in text from `from` on; text.len when it is not there. */
+/* The first offset of `needle` at or after `from`, or text.len if there is none. */
 static size_t find(struct bytes text, size_t from, struct bytes what)
 {
     for (size_t at = from; at + what.len <= text.len; at++)
@@ -35,7 +35,7 @@ static size_t find(struct bytes text, size_t from, struct bytes what)
     return text.len;
 }
 
-/* The part of text between the two lines. */
+/* Finds the text between the BEGIN and END lines. */
 static int between(struct bytes *ret, const char *label, struct bytes text)
 {
     struct buf line = {0};
@@ -65,7 +65,7 @@ int armor_read(struct buf *ret, const char *label, struct bytes text)
 
     if (problem)
         return problem;
-    if (inner.len > ARMOR_MAX_BYTES * 2) /* base64 takes 4 for 3, and there are line ends */
+    if (inner.len > ARMOR_MAX_BYTES * 2) /* allows for base64's 4/3 expansion, and newlines */
         return ARMOR_LONG;
     if (!base64_read(ret, inner, BASE64_SKIP_SPACE))
         return ARMOR_BAD;

@@ -7,19 +7,19 @@
  */
 #include "lib/base/buf.h"
 
-/* The largest thing of ours is a token: two signed parts and 32 seeds. */
+/* The largest content is a token, with two signed parts and 32 seeds. */
 #define ARMOR_MAX_BYTES 65536
 
 enum armor_problem {
     ARMOR_MISSING = 1, /* no BEGIN line with this label */
     ARMOR_CUT,         /* a BEGIN line, but no END line */
-    ARMOR_BAD,         /* what stands between is not base64 */
+    ARMOR_BAD,         /* the content is not base64 */
     ARMOR_LONG,        /* more than ARMOR_MAX_BYTES */
 };
 
 void armor_write(struct buf *out, const char *label, struct bytes content);
 
-/* Appends the content to *ret. 0 or an enum armor_problem, then *ret is as before. */
+/* Appends the content to *ret. Returns 0, or an enum armor_problem with *ret unchanged. */
 int armor_read(struct buf *ret, const char *label, struct bytes text);
 
 #endif

@@ -87,8 +87,8 @@ static bool roles_ok(const struct certificate_body *body, const struct grant *gr
     return true;
 }
 
-/* What can be said without a signature comes before what a signature costs, except that nothing of
- * a grant is believed before its own. */
+/* Cheap checks come before signature checks, except that the grant's signature is verified before its fields are
+ * trusted. */
 static int check(struct certificate_facts *ret, const struct certificate *c,
                  const struct grant *grant, const struct certificate_trust *trust, int64_t wall_ms)
 {

@@ -17,8 +17,7 @@
 /* Cluster keys are rotated one at a time, so an old and a new one may both be in use. */
 #define CERTIFICATE_ISSUERS_MAX 2
 
-/* As wall_ms: the token's expiry is not looked at, as for a certificate that was admitted before.
- */
+/* Pass this as wall_ms to skip the expiry check, as for a certificate that was admitted before. */
 #define CERTIFICATE_ANY_TIME INT64_MIN
 
 enum certificate_problem {
@@ -26,27 +25,25 @@ enum certificate_problem {
     CERTIFICATE_ISSUER,            /* issued by a key that is not this cluster's */
     CERTIFICATE_GRANT_SIGNATURE,   /* the grant was not signed by the issuer it names */
     CERTIFICATE_CLUSTER,           /* for another cluster */
-    CERTIFICATE_KIND,              /* not the kind that the token grants, or none one can be */
+    CERTIFICATE_KIND,              /* not the kind that the token grants, or an invalid kind */
     CERTIFICATE_ROLES,             /* a role that the token does not grant */
     CERTIFICATE_SUBJECT_SIGNATURE, /* not signed by the token's key */
-    CERTIFICATE_KEY,               /* its key is no usable Ed25519 key */
+    CERTIFICATE_KEY,               /* its key is not a valid Ed25519 key */
     CERTIFICATE_ROTATED,           /* its grant is not endorsed by the cluster's latest issuer */
-    CERTIFICATE_EXPIRED,           /* the token's time was over at wall_ms */
+    CERTIFICATE_EXPIRED,           /* the token had expired at wall_ms */
 };
 
-/* For people, such as the answer to a hello: what is wrong and what to do. "?" for no problem's
- * number. */
+/* An error message for users, such as the reason for refusing a hello. "?" for an unknown code. */
 const char *certificate_problem_text(int problem);
 
 struct certificate_subject {
     struct ulid id;
-    const struct sign_pair *pair; /* its own; only the public half goes in */
-    struct bytes name;            /* for people, up to 64 bytes */
+    const struct sign_pair *pair; /* the subject's keys; only the public key is used */
+    struct bytes name;            /* display name, up to 64 bytes */
     int64_t issued_ms;
 };
 
-/* Appends an encoded certificate of the token's kind and roles. The token was opened by
- * token_open(). */
+/* Appends an encoded certificate with the token's kind and roles. The token must come from token_open(). */
 void certificate_make(struct buf *out, const struct token *token, const struct grant *grant,
                       const struct certificate_subject *subject);
 
@@ -59,13 +56,13 @@ struct certificate_trust {
 
 struct certificate_facts {
     struct certificate_body body;
-    struct key32 curve; /* the CURVE public key that its acceptor connects with */
+    struct key32 curve; /* the CURVE public key that the holder connects with */
     struct ulid grant;  /* id of the token's grant */
     int64_t expires_ms; /* of the grant */
 };
 
-/* Checks the whole chain. 0, or the first enum certificate_problem in the order above; then *ret is
- * zeroed. *ret points into `encoded` and `mem`. Costs two signature checks, about 0.1 ms. */
+/* Verifies the whole chain. Returns 0, or the first enum certificate_problem in the order above with *ret zeroed.
+ * *ret points into `encoded` and `mem`. Costs two signature checks (about 0.1 ms), and a third after a rotation. */
 int certificate_verify(struct certificate_facts *ret, struct bytes encoded,
                        const struct certificate_trust *trust, int64_t wall_ms, struct arena *mem);
 

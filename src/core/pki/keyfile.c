@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-/* Armors and forgets the encoded secret. */
+/* Writes the encoded secret as armored text, and then wipes and frees it. */
 static void write_text(struct buf *out, const char *label, struct buf *encoded)
 {
     armor_write(out, label, buf_bytes(encoded));
@@ -29,7 +29,7 @@ void keyfile_write_cluster(struct buf *out, const struct cluster_keys *keys)
     write_text(out, KEYFILE_CLUSTER_LABEL, &encoded);
 }
 
-/* What stands in the armor, in mem; len 0 when there is none, which no struct of ours is. */
+/* Returns the decoded content, allocated in `mem`. On failure it is empty, which is not a valid encoding. */
 static struct bytes read_text(const char *label, struct bytes text, struct arena *mem)
 {
     struct buf encoded = {0};
@@ -43,7 +43,7 @@ static struct bytes read_text(const char *label, struct bytes text, struct arena
     return content;
 }
 
-/* A secret that was read stands in its struct alone, which its owner wipes. */
+/* Wipes the secret from the encoded content, so that the only copy is in the decoded struct, which the caller wipes. */
 static void forget(struct bytes content, const struct key32 *secret)
 {
     for (size_t i = 0; i + sizeof(secret->b) <= content.len; i++) {

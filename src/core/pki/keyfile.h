@@ -10,7 +10,7 @@
 #define KEYFILE_IDENTITY_LABEL "KITH IDENTITY"
 #define KEYFILE_CLUSTER_LABEL  "KITH CLUSTER KEYS"
 
-/* No key file of ours is larger. */
+/* Upper bound of a key file's size. */
 #define KEYFILE_MAX_BYTES 32768
 
 enum { KEYFILE_BAD = 1 };
@@ -18,7 +18,7 @@ enum { KEYFILE_BAD = 1 };
 void keyfile_write_identity(struct buf *out, const struct identity *identity);
 void keyfile_write_cluster(struct buf *out, const struct cluster_keys *keys);
 
-/* 0; or KEYFILE_BAD: no such file, damaged, or of the other sort. *ret points into mem. */
+/* These return 0, or KEYFILE_BAD if the text is not a valid key file of that kind. *ret points into `mem`. */
 int keyfile_read_identity(struct identity *ret, struct bytes text, struct arena *mem);
 int keyfile_read_cluster(struct cluster_keys *ret, struct bytes text, struct arena *mem);
 

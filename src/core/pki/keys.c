@@ -44,7 +44,7 @@ int keys_curve_public(struct key32 *ret, const struct key32 *sign_public)
     return KEYS_BAD;
 }
 
-/* What is signed: the context with its NUL, then the body. */
+/* The signed message is the context, a NUL, and the body. */
 static void statement(struct buf *out, const char *context, struct bytes body)
 {
     buf_str(out, context);

@@ -23,8 +23,8 @@ struct curve_pair {
 
 enum { KEYS_BAD = 1 };
 
-/* Before the first use of any of this, and before there are threads: libsodium looks at the processor and takes the
- * fastest code for it. Again is fine. */
+/* Initializes libsodium, which selects the fastest code for the CPU. Call it before any other function here, and
+ * before starting threads. Repeated calls are harmless. */
 void keys_init(void);
 
 void keys_sign_pair(struct sign_pair *ret, const struct key32 *seed);
@@ -35,30 +35,29 @@ void keys_curve_pair(struct curve_pair *ret, const struct sign_pair *pair);
 /* A CURVE pair that belongs to no identity, such as the ring's, from 32 random bytes. */
 void keys_curve_pair_from_secret(struct curve_pair *ret, const struct key32 *secret);
 
-/* The CURVE public key of the acceptor of an Ed25519 key. KEYS_BAD: that is no point of the curve, or
- * one of the few of small order; *ret is zeroed. */
+/* Converts an Ed25519 public key to its CURVE public key. Returns KEYS_BAD with *ret zeroed if the key is not on the
+ * curve, or has small order. */
 int keys_curve_public(struct key32 *ret, const struct key32 *sign_public);
 
-/* Signs context and body. The context names what kind of statement it is ("kith grant"), so that a
- * signature under one kind never passes for another. */
+/* Signs context and body. The context ("kith grant") provides domain separation: a signature for one kind of
+ * statement is never valid for another. */
 void keys_sign(uint8_t ret[KEYS_SIGNATURE_BYTES], const char *context, struct bytes body,
                const struct sign_pair *pair);
 bool keys_verify(struct bytes signature, const char *context, struct bytes body,
                  const struct key32 *public_key);
 
-/* The same without a context, as the formats of others have it: for a key that signs nothing else. */
+/* Variants without a context, for external formats. Use them only with a key that signs nothing else. */
 void keys_sign_plain(uint8_t ret[KEYS_SIGNATURE_BYTES], struct bytes body,
                      const struct sign_pair *pair);
 bool keys_verify_plain(struct bytes signature, struct bytes body, const struct key32 *public_key);
 
-/* A keyed hash of context and body (BLAKE2b): only whoever has the secret can make it. The secret may have any
- * length. */
+/* A MAC (keyed BLAKE2b) of context and body. The secret may have any length. */
 void keys_mac(struct key32 *ret, struct bytes secret, const char *context, struct bytes body);
 
-/* In a time that does not depend on the content. */
+/* Compares in constant time. */
 bool keys_equal(const struct key32 *a, const struct key32 *b);
 
-/* Overwrites a secret; the compiler does not take it out. Size 0 is fine. */
+/* Zeroes a secret in a way that the compiler cannot optimize away. The size may be 0. */
 void keys_wipe(void *p, size_t size);
 
 #endif

@@ -13,7 +13,7 @@ struct ulid_text mesh_label(const struct ulid *id)
     struct ulid_text ret = ulid_text(id);
 
     for (char *c = ret.s; *c; c++)
-        *c = (char)(*c | 0x20); /* digits have this bit in both cases */
+        *c = (char)(*c | 0x20); /* lower case; digits already have this bit set */
     return ret;
 }
 
@@ -45,7 +45,7 @@ void mesh_authority_derive(struct mesh_authority *ret, const struct ulid *node,
     keys_wipe(&seed, sizeof(seed));
 }
 
-/* It is the same at any time: whether the node is trusted is decided by who is a member, not by a date. */
+/* The certificate never expires: trust depends on membership, not on a date. */
 static void body(struct buf *out, const struct ulid *node, const struct key32 *key)
 {
     struct mesh_domain domain = mesh_domain(node);

@@ -16,34 +16,34 @@
 
 struct mesh_authority {
     struct ulid node;
-    struct key32 seed; /* secret, as what is in the pair */
+    struct key32 seed; /* secret, like `pair` */
     struct sign_pair pair;
 };
 
-/* From the seed of the node's identity. */
+/* Derives the CA from the seed of the node's identity. */
 void mesh_authority_derive(struct mesh_authority *ret, const struct ulid *node,
                            const struct key32 *node_seed);
-/* The same from its own, for whoever is not given the node's. */
+/* Builds the CA from its own seed, for callers that do not have the node's seed. */
 void mesh_authority_open(struct mesh_authority *ret, const struct ulid *node,
                          const struct key32 *seed);
 
-/* What others are told. `identity` is the node's own pair. Points into mem. */
+/* Builds the signed row that publishes the CA. `identity` is the node's key pair. *ret points into `mem`. */
 void mesh_authority_tell(struct mesh_authority_row *ret, const struct mesh_authority *authority,
                          const struct ulid *cluster, const struct sign_pair *identity,
                          struct arena *mem);
 
-/* Whether this node said so, whose own public key is `identity`, and has the key. */
+/* Verifies that the row is signed both by the node, whose public key is `identity`, and by the CA's key. */
 bool mesh_authority_check(const struct mesh_authority_row *row, const struct ulid *node,
                           const struct ulid *cluster, const struct key32 *identity);
 
-/* Appends the certificate of a row that was checked, as PEM. */
+/* Appends the CA certificate as PEM. The row must have been verified. */
 void mesh_authority_certificate(struct buf *out, const struct mesh_authority_row *row,
                                 const struct ulid *node);
 
-/* An id as names have it: in lower case. */
+/* An id as a DNS label, in lower case. */
 struct ulid_text mesh_label(const struct ulid *id);
 
-/* The domain of a node's names. Its first label, the id, is the common name of the authority. */
+/* The domain of a node's names. Its first label, the id, is the CA's common name. */
 #define MESH_DOMAIN ".mesh.kith"
 struct mesh_domain {
     char s[ULID_TEXT_LEN + sizeof(MESH_DOMAIN)];

@@ -17,7 +17,8 @@ void mesh_identity_name(struct buf *out, const struct mesh_identity *who, const 
                mesh_domain(node).s);
 }
 
-/* When the one of this time was due, in steps of half a life. */
+/* The start of the renewal period that contains now_s. Periods last step_s, with an offset derived from the instance
+ * id. */
 static int64_t due(const struct mesh_identity *who, int64_t now_s, int64_t step_s)
 {
     uint64_t random;

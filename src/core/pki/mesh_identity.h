@@ -16,19 +16,20 @@
  */
 #include "core/pki/mesh_authority.h"
 
-#define MESH_IDENTITY_LIFE_S  (24 * 3600)
-#define MESH_IDENTITY_EARLY_S 3600 /* valid before it is made: others' clocks may be behind */
+#define MESH_IDENTITY_LIFE_S (24 * 3600)
+/* Certificates are backdated, because other clocks may be behind. */
+#define MESH_IDENTITY_EARLY_S 3600
 
 struct mesh_identity {
-    struct bytes service; /* empty: the host */
+    struct bytes service; /* empty for the host's own identity */
     struct ulid instance;
-    uint32_t life_s; /* 0: MESH_IDENTITY_LIFE_S; at least 2 */
+    uint32_t life_s; /* lifetime, at least 2; 0: MESH_IDENTITY_LIFE_S */
 };
 
-/* Its DNS name, appended. */
+/* Appends the identity's DNS name. */
 void mesh_identity_name(struct buf *out, const struct mesh_identity *who, const struct ulid *node);
 
-/* Appends the secret key and the certificate of this time, as PEM, and says until when that is the one to use. */
+/* Appends the private key and the certificate for now_s, as PEM. Returns the time at which to renew them. */
 int64_t mesh_identity_issue(struct buf *out, const struct mesh_identity *who,
                             const struct mesh_authority *authority, int64_t now_s);
 

@@ -13,35 +13,37 @@
 #include "core/pki/sealed.h"
 #include "core/wire/gen/rotation.h"
 
-#define ROTATION_LABEL      "KITH ROTATIONS" /* of a ring_news without secrets, as text (armor.h) */
-#define ROTATION_MARK_BYTES 8                /* of a key in ring_news.revoked */
+#define ROTATION_LABEL      "KITH ROTATIONS" /* armor label (armor.h) of a ring_news without secrets */
+#define ROTATION_MARK_BYTES 8                /* length of each key prefix in ring_news.revoked */
 
-struct rotations { /* from the first one on */
+struct rotations { /* the whole chain, oldest first */
     const struct signed_part *all;
     uint32_t n;
 };
 
-/* The result lies in mem. */
+/* Signs a rotation with the previous issuer's key. The result is allocated in `mem`. */
 struct signed_part rotation_sign(const struct rotation *says, const struct sign_pair *former,
                                  struct arena *mem);
-/* What the rotation of this number says, 1 to r.n; all zero when there is none, or it cannot be read. */
+/* Decodes the rotation with this number, 1 to r.n. All zero if it is missing or malformed. */
 struct rotation rotation_at(struct rotations r, uint32_t number);
 
 enum rotation_problem {
-    ROTATION_KNOWN = 1, /* there is nothing in them that is not held */
-    ROTATION_FORKED,    /* they do not continue those that are held */
-    ROTATION_FORGED,    /* one is not signed by the issuer before it, or is of another cluster */
+    ROTATION_KNOWN = 1, /* the chain has no new rotation */
+    ROTATION_FORKED,    /* the chain diverges from the known one */
+    ROTATION_FORGED,    /* bad signature, number or cluster id */
 };
 
-/* 0: `told` has all that is `held`, and more that can be believed. Signatures of those that are held cost nothing. */
+/* Returns 0 if `received` validly extends `known`, or else an enum rotation_problem. Only new signatures are
+ * verified. */
 int rotation_check(struct rotations told, struct rotations held, const struct ulid *cluster,
                    const struct key32 *first_issuer);
 
-/* Appends a ring_news; without a box when `to` is NULL. False: `to` is no usable key. */
+/* Appends a ring_news with the secret sealed to `to`, or without the secret if `to` is NULL. Returns false if `to`
+ * is not a valid key. */
 bool rotation_tell(struct buf *out, struct rotations r, struct bytes revoked,
                    const struct key32 *ring_secret, const struct key32 *to);
-/* The ring's latest keys. False: the box is for somebody else or has another secret, or `revoked` was altered. The
- * rotations are not checked here. */
+/* Unseals the ring's latest key pair. Returns false if the secret is sealed to another key or does not match the
+ * last rotation, or if `revoked` was altered. The chain is not verified here. */
 bool rotation_open(struct curve_pair *ret, const struct ring_news *news,
                    const struct curve_pair *with);
 

@@ -9,7 +9,7 @@
 
 static_assert(SEALED_KEY_BYTES == crypto_box_SEALBYTES + sizeof(struct key32), "");
 
-/* Each key encrypts one value, once. */
+/* A zero nonce is safe, because each key encrypts only one value, once. */
 static const uint8_t no_nonce[crypto_aead_chacha20poly1305_ietf_NPUBBYTES];
 
 bool sealed_key(uint8_t ret[SEALED_KEY_BYTES], const struct key32 *key, const struct key32 *to,

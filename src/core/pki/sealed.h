@@ -13,19 +13,21 @@
 #include "core/pki/keys.h"
 
 #define SEALED_KEY_BYTES  80
-#define SEALED_VALUE_MAX  32768u  /* a key with its chain of certificates fits */
+#define SEALED_VALUE_MAX  32768u  /* enough for a key with its certificate chain */
 #define SEALED_BUNDLE_MAX 196608u /* the environment, arguments and secret files of a service */
 
-/* False: `to` is no usable public key. `own` is any secret that only the sender has. */
+/* Seals `key` to the public key `to`, and returns false if `to` is invalid. `own` is any secret that only the sender
+ * has. */
 bool sealed_key(uint8_t ret[SEALED_KEY_BYTES], const struct key32 *key, const struct key32 *to,
                 const struct key32 *own);
-/* False: it is sealed to somebody else, or damaged. */
+/* Returns false if the data is sealed to another key, or is corrupt. */
 bool sealed_key_open(struct key32 *ret, struct bytes box, const struct curve_pair *with);
 
-/* The value has SEALED_BUNDLE_MAX bytes at most; the key is fresh. The result lies in mem. */
+/* Encrypts a value of at most SEALED_BUNDLE_MAX bytes. The key must never have been used. The result is allocated in
+ * `mem`. */
 struct bytes sealed_value(struct bytes name, struct bytes value, const struct key32 *key,
                           struct arena *mem);
-/* False: it has another key or name, or is damaged. *ret lies in mem, and is the caller's to wipe. */
+/* Returns false for a wrong key or name, or corrupt data. *ret is allocated in `mem`, and the caller must wipe it. */
 bool sealed_value_open(struct bytes *ret, struct bytes name, struct bytes sealed,
                        const struct key32 *key, struct arena *mem);
 

@@ -65,7 +65,7 @@ void signed_note_write(struct buf *out, struct bytes text, struct bytes name,
     buf_byte(out, '\n');
 }
 
-/* With the newline that ends it; 0: no empty line follows a text. */
+/* The length of the note's text, including its final newline. 0 if no empty line follows it. */
 static size_t text_len(struct bytes note)
 {
     for (size_t i = 1; i < note.len; i++) {

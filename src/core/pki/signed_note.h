@@ -10,15 +10,15 @@
 #include "core/pki/keys.h"
 #include "lib/base/buf.h"
 
-/* Appends the note. `text` ends with a newline; `name` has no blank and no plus. */
+/* Appends the note. `text` must end with a newline, and `name` must not contain a space or '+'. */
 void signed_note_write(struct buf *out, struct bytes text, struct bytes name,
                        const struct sign_pair *pair);
-/* Whether it is exactly one note, signed by this key of this name. */
+/* Whether `note` is exactly one note, signed with this key and name. */
 bool signed_note_verify(struct bytes note, struct bytes name, const struct key32 *key);
-/* Takes the first of several notes off *rest. False: there is no whole one. */
+/* Removes the first note from *rest. Returns false if there is no complete note. */
 bool signed_note_next(struct bytes *rest, struct bytes *ret);
 
-/* NAME+ID+KEY, as verifiers are given a key. */
+/* These print and parse the verifier key format, NAME+ID+KEY. */
 void signed_note_print_key(struct buf *out, struct bytes name, const struct key32 *key);
 bool signed_note_read_key(struct key32 *ret, struct bytes text, struct bytes name);
 

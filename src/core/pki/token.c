@@ -30,7 +30,7 @@ const char *token_problem_text(int problem)
     return "?";
 }
 
-/* A founder has nobody to ask for the ring's latest secret. */
+/* A founder has no peer from which to get the ring's latest secret, so its token carries the secret. */
 static void tell_founder(struct buf *out, const struct token_request *r)
 {
     struct curve_pair to;

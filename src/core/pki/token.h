@@ -27,12 +27,12 @@ enum token_problem {
     TOKEN_EXPIRED,   /* no longer valid by the clock given */
 };
 
-/* For people: what is wrong and what to do. "?" for a number that is none. */
+/* An error message for users. "?" for an unknown code. */
 const char *token_problem_text(int problem);
 
 struct token_request {
     const struct sign_pair *issuer;
-    struct ulid id; /* of the grant: fresh */
+    struct ulid id; /* a new id for the grant */
     struct ulid cluster;
     struct key32 seed; /* of the token's own key: 32 fresh random bytes */
     enum principal_kind kind;
@@ -40,27 +40,27 @@ struct token_request {
     uint32_t roles_n;
     int64_t issued_ms, expires_ms;
     struct key32 ring_public;
-    struct key32 ring_secret; /* a founder's; else zero */
+    struct key32 ring_secret; /* zero except in a founder's token */
     const struct bytes *seeds;
     uint32_t seeds_n;
-    /* After a rotation: `issuer` and `ring_secret` are the first ones, and `ring_public` is the latest. */
+    /* After a rotation, `issuer` and `ring_secret` are still the original keys, but `ring_public` is the latest. */
     struct rotations rotations;
     const struct sign_pair *latest_issuer;
     struct key32 latest_ring_secret;
 };
 
-/* Appends the encoded token. The request is the operator's own: its bounds are asserted. */
+/* Appends the encoded token. The request is trusted input, so its bounds are asserted. */
 void token_make(struct buf *out, const struct token_request *request);
 
-/* The text form of an encoded token, and back: 0, or TOKEN_TEXT and *ret is as before. */
+/* These convert an encoded token to and from its text form. token_from_text() returns 0, or TOKEN_TEXT with *ret
+ * unchanged. */
 void token_to_text(struct buf *out, struct bytes encoded);
 int token_from_text(struct buf *ret, struct bytes text);
 
 /*
- * Decodes and checks a token: whole, signed by the issuer it names, a kind one can become, not
- * expired at wall_ms. Which issuer is the right one only whoever knows the cluster can say; a joiner
- * trusts its own token. *ret_grant and *ret point into `encoded` and `mem`; on a problem both are
- * zeroed.
+ * Decodes a token, and checks its key, its signature, its kind, and its expiry at wall_ms. It does not check that the
+ * issuer is the cluster's: a joining host trusts its own token. Returns 0 or an enum token_problem. *ret and *ret_grant
+ * point into `encoded` and `mem`, and are zeroed on failure.
  */
 int token_open(struct token *ret, struct grant *ret_grant, struct bytes encoded, int64_t wall_ms,
                struct arena *mem);

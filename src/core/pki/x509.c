@@ -1,6 +1,5 @@
 /*
- * DER says the length of a thing before the thing, so a thing is written first, and its length is put before it when it
- * is closed.
+ * DER puts an element's length before its content. The content is written first, and der_end() inserts the length.
  */
 #include "core/pki/x509.h"
 
@@ -19,9 +18,9 @@ enum tag {
     GENERALIZED_TIME = 0x18,
     SEQUENCE = 0x30,
     SET = 0x31,
-    /* by their place in what holds them */
-    PLACE = 0x80,       /* of a simple type */
-    PLACE_HOLDS = 0xa0, /* of one that holds others */
+    /* context-specific tags */
+    PLACE = 0x80,       /* primitive */
+    PLACE_HOLDS = 0xa0, /* constructed */
 };
 
 /* GeneralName */
@@ -51,7 +50,7 @@ static void end(struct buf *out, size_t from)
     if (len > UINT8_MAX)
         head[n++] = (uint8_t)(len >> 8);
     head[n++] = (uint8_t)len;
-    buf_append(out, head, n); /* makes room */
+    buf_append(out, head, n); /* only grows the buffer */
     memmove(out->data + from + n, out->data + from, len);
     memcpy(out->data + from, head, n);
 }
@@ -68,7 +67,7 @@ static void put_bits(struct buf *out, const void *data, size_t len)
 {
     size_t at = begin(out, BIT_STRING);
 
-    buf_byte(out, 0); /* bits of the last byte that do not count */
+    buf_byte(out, 0); /* number of unused bits in the last byte */
     buf_append(out, data, len);
     end(out, at);
 }
@@ -79,7 +78,7 @@ static void put_number(struct buf *out, uint8_t number)
     put(out, INTEGER, &number, 1);
 }
 
-/* ---- what certificates are made of ---- */
+/* ---- certificate fields ---- */
 
 static void algorithm(struct buf *out)
 {
@@ -103,7 +102,7 @@ static void name(struct buf *out, struct bytes common)
     end(out, all);
 }
 
-/* UTCTime up to 2049, and GeneralizedTime from then on, as RFC 5280 has it. */
+/* UTCTime up to 2049, and GeneralizedTime afterwards, as RFC 5280 requires. */
 static void moment(struct buf *out, int64_t at_s)
 {
     int64_t days = civil_floor(at_s, CIVIL_DAY);
@@ -135,14 +134,14 @@ static void key_id(uint8_t ret[KEY_ID_BYTES], const struct key32 *key)
     memcpy(ret, hash.b, KEY_ID_BYTES);
 }
 
-/* Of a key and a beginning there is one certificate, so its number comes from them. */
+/* A key and a start time identify one certificate, so the serial number is derived from them. */
 static void serial(struct buf *out, const struct x509 *c)
 {
     struct key32 hash;
 
     keys_mac(&hash, bytes_of(c->key->b, sizeof(c->key->b)), "kith x509 serial",
              bytes_of(&c->from_s, sizeof(c->from_s)));
-    hash.b[0] = (hash.b[0] & 0x3f) | 0x40; /* positive, and no zero before it */
+    hash.b[0] = (hash.b[0] & 0x3f) | 0x40; /* positive, and without a leading zero byte */
     put(out, INTEGER, hash.b, 16);
 }
 
@@ -152,6 +151,8 @@ struct extension {
     size_t all, value;
 };
 
+/* `which` is the last arc of the OID: 14 subjectKeyIdentifier, 15 keyUsage, 17 subjectAltName, 19 basicConstraints,
+ * 30 nameConstraints, 35 authorityKeyIdentifier, 37 extKeyUsage. */
 static struct extension extend(struct buf *out, uint8_t which, bool critical)
 {
     const uint8_t id[] = {0x55, 29, which}; /* 2.5.29 */
@@ -207,10 +208,10 @@ static void subtree(struct buf *out, int kind, const void *data, size_t len)
     end(out, at);
 }
 
-/* Addresses too: a program that connects by address looks for that in the certificate. */
+/* Also excludes all IP addresses, because a client that connects by address matches it against the certificate. */
 static void constraints(struct buf *out, struct bytes domain)
 {
-    static const uint8_t everywhere[32]; /* an address and its mask */
+    static const uint8_t everywhere[32]; /* a zero address with a zero mask */
     struct extension e = extend(out, 30, /* critical= */ true);
     size_t all = begin(out, SEQUENCE), permitted = begin(out, PLACE_HOLDS | 0);
 
@@ -231,8 +232,8 @@ static void authority(struct buf *out, const struct x509 *c)
     struct extension e = extend(out, 19, /* critical= */ true);
     size_t at = begin(out, SEQUENCE);
 
-    buf_append(out, "\x01\x01\xff", 3); /* it is one */
-    put_number(out, 0);                 /* and none is below it */
+    buf_append(out, "\x01\x01\xff", 3); /* cA = TRUE */
+    put_number(out, 0);                 /* pathLenConstraint: no subordinate CA */
     end(out, at);
     extended(out, e);
     key_usage(out, /* keyCertSign */ 5);
@@ -270,7 +271,7 @@ static void end_entity(struct buf *out, const struct x509 *c)
     extended(out, names);
 }
 
-/* ---- the whole ---- */
+/* ---- certificates and keys ---- */
 
 static void public_key(struct buf *out, const struct key32 *key)
 {

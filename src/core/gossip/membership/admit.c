@@ -1,6 +1,6 @@
 /*
- * The order of the questions: is it from this peer itself (a seed list may name it), who is behind the
- * key, is the sender the one the key stands for, is it a clone, may it do this at all.
+ * A frame is checked in this order: is it from this peer itself (which may be in its own seed list), is the key
+ * admitted, does the sender's id match the key, is the sender a clone, and may it send this kind of message.
  */
 #include "core/gossip/membership/admit.h"
 
@@ -33,11 +33,11 @@ static int compare_id(const struct key *a, const struct key *b)
 TREE_DEFINE(key_tree, key, by_key, compare_key)
 TREE_DEFINE(id_tree, key, by_id, compare_id)
 
-/* One that sent with an unknown key, and is not named yet. */
+/* A sender with an unknown key whose refusal has not been logged yet. */
 struct unknown {
     struct key32 key;
     struct ulid id;
-    const char *sent; /* kind */
+    const char *sent;
     char *from;
     kith_time at_us;
 };
@@ -49,7 +49,7 @@ struct admit {
     struct key_tree keys;
     struct id_tree ids;
     struct hello_context hello;
-    struct hello_sender sender; /* of the frame identified last */
+    struct hello_sender sender; /* of the frame last passed to admit_identify() */
     struct ring_keys ring;
 };
 
@@ -105,7 +105,7 @@ static struct key *find(struct admit *a, const struct key32 *key)
     return TREE_FIND(key_tree, &a->keys, &search);
 }
 
-/* A key of this id that is not revoked. */
+/* Returns a key of this id that is not revoked, or NULL. */
 static struct key *find_id(struct admit *a, const struct ulid *id)
 {
     struct key search = {.id = *id};
@@ -133,7 +133,7 @@ static void forget_key(struct admit *a, struct key *k)
     mem_free(k);
 }
 
-/* The shell's PUB lets admitted keys in and no others. */
+/* Updates the allowlist of the daemon's PUB socket, which accepts only admitted keys. */
 static void tell_shell(struct turn *t, const struct key32 *key, bool on)
 {
     struct effect effect = {.kind = EFFECT_ADMIT, .wait = t->out->wait};
@@ -193,11 +193,11 @@ void admit_revoke(struct admit *a, struct turn *t, const struct ulid *id)
             hello_admit(t, &k->key, &ad);
         }
         arena_deinit(&mem);
-        k->revoked = true; /* the row comes back by admit_row() and says the same */
+        k->revoked = true; /* admit_apply_row() confirms this when it gets the row */
     }
 }
 
-/* Without keys: members are nodes, and so is whoever speaks on the members' lanes; the rest are people. */
+/* With --insecure, members and senders outside the client lane are nodes. All other senders are operators. */
 static void believe(struct admit *a, const struct envelope *e, struct principal *ret)
 {
     bool node = members_get(a->core->members, &e->sender) || e->lane != WIRE_LANE_CLIENT;
@@ -205,7 +205,7 @@ static void believe(struct admit *a, const struct envelope *e, struct principal 
     ret->name = bytes_str(node ? "" : "insecure");
 }
 
-/* Asked for by this peer, so the answer may come from one whose admission is only now on its way. */
+/* A response to this peer's hello may come from a member whose admission row has not arrived yet. */
 static bool answers_hello(const struct envelope *e)
 {
     return e->kind == WIRE_HELLO_OK || e->kind == WIRE_HELLO_REFUSED;
@@ -223,7 +223,8 @@ static bool by_connection(struct admit *a, struct turn *t, const struct event_fr
         return false;
     }
     struct key *k = find_id(a, &e->sender);
-    if (revoked_id(a, &e->sender)) { /* its rows would bring it back, those of a hello_ok too */
+    /* Accepting its rows, even in a hello_ok, would revive the member. */
+    if (revoked_id(a, &e->sender)) {
         refusal_log_refuse(&a->core->refusal_log, t, REFUSAL_REVOKED, f->from,
                            "answers as %s, whose key was revoked", text.s);
         return false;
@@ -247,7 +248,7 @@ static void unknown_key(struct admit *a, struct turn *t, const struct event_fram
             return;
     }
     if (a->unknown_n == ADMIT_UNKNOWN_MAX)
-        return; /* others are named for it */
+        return; /* counted, but not logged */
     a->unknown[a->unknown_n++] = (struct unknown){.key = f->key,
                                                   .id = e->sender,
                                                   .sent = frame_kind_name(e->kind),
@@ -275,7 +276,7 @@ void admit_time(struct admit *a, struct turn *t)
     a->unknown_n = kept;
 }
 
-/* They are kept in the order they came, so the first is due first. */
+/* The entries are in arrival order, so the first is due first. */
 kith_time admit_deadline(const struct admit *a)
 {
     return a->unknown_n > 0 ? a->unknown[0].at_us : KITH_NEVER;
@@ -299,7 +300,7 @@ static bool by_key(struct admit *a, struct turn *t, const struct event_frame *f,
         ret->kind = PRINCIPAL_KIND_NOBODY;
         return true;
     }
-    if (!k && e->kind == WIRE_BEARING) { /* the token in it says who that is */
+    if (!k && e->kind == WIRE_BEARING) { /* the bearer token in the payload identifies the sender */
         ret->kind = PRINCIPAL_KIND_NOBODY;
         return true;
     }
@@ -322,7 +323,8 @@ static bool by_key(struct admit *a, struct turn *t, const struct event_frame *f,
     return true;
 }
 
-/* A request gets an answer, so that its sender does not wait in vain. */
+/* Checks that the sender may send this message kind. A refused client request gets an error response, so that the
+ * client need not time out. */
 static bool allowed(struct admit *a, struct turn *t, const struct event_frame *f,
                     const struct envelope *e, const struct principal *who)
 {
@@ -338,7 +340,7 @@ static bool allowed(struct admit *a, struct turn *t, const struct event_frame *f
     return false;
 }
 
-/* True: it is this peer's own frame, or that of another process with its id. */
+/* True for this peer's own frames, and for those of a clone (another process with the same id), which are logged. */
 static bool own(struct admit *a, struct turn *t, const struct event_frame *f,
                 const struct envelope *e)
 {
@@ -350,7 +352,7 @@ static bool own(struct admit *a, struct turn *t, const struct event_frame *f,
     return true;
 }
 
-/* The intruder gets the row that proves it one: then it ends by itself (self.c). */
+/* Sends the clone the original's member row, which makes the clone exit (self.c). */
 static void refuse_clone(struct admit *a, struct turn *t, const struct event_frame *f,
                          const struct envelope *e)
 {

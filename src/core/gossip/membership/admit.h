@@ -18,39 +18,41 @@
 #include "core/pki/certificate.h"
 #include "lib/base/token_bucket.h"
 
-/* Hellos read a second, and at once after a quiet time: of one key, and in all. A hello that is not
- * known costs 0.15 ms of signature checks, so this is at most 1.5 % of a core. */
+/* Token buckets for hellos, per key and in total: the rate per second, and the burst. A new hello costs 0.15 ms of
+ * signature checks, so this is at most 1.5 % of a core. */
 #define ADMIT_HELLOS_KEY       1
 #define ADMIT_HELLOS_KEY_BURST 5
 #define ADMIT_HELLOS_ALL       100
 #define ADMIT_HELLOS_ALL_BURST 200
 
-/* A key that is not known may be news that has not come yet: its acceptor was let in by another peer just
- * now. It is named when it is still unknown after this time; refused it is at once. */
+/* Another peer may have just admitted an unknown key, with the admission row still in flight. Frames with such a key
+ * are refused immediately, but logged only if the key is still unknown after this delay. */
 #define ADMIT_NEWS_TAKES  (3 * KITH_SEC)
 #define ADMIT_UNKNOWN_MAX 64
 
 struct admit;
 
-/* Both are borrowed. */
+/* Both arguments are borrowed. */
 struct admit *admit_new(struct core *core, const struct rotated *rotated);
 void admit_free(struct admit *a);
 
-/* What certificates are checked against, and what is handed to those let in. */
+/* Sets the cluster id and issuer that certificates are verified against. */
 void admit_trust(struct admit *a, const struct ulid *cluster, const struct key32 *issuer);
+/* Sets the ring's original key pair, whose secret is sent to admitted nodes. */
 void admit_ring(struct admit *a, const struct key32 *ring_public, const struct key32 *ring_secret);
 
-/* Both, for other clusters to see; borrowed, and kept as they are. */
+/* Returns the issuer and the ring's keys, for connections to other clusters. `a` owns the result. */
 const struct ring_keys *admit_ring_keys(struct admit *a);
 
-/* Writes its own admission row if there is none. */
+/* Writes this peer's own admission row if there is none. */
 void admit_self(struct admit *a, struct turn *t, const struct admission_row *row);
-/* An admission row: loaded at start, or changed. */
+/* Updates the key index from an admission row that was loaded at startup or has changed. */
 void admit_row(struct admit *a, struct turn *t, const struct row *row);
 /* Revokes the keys of a member. */
 void admit_revoke(struct admit *a, struct turn *t, const struct ulid *id);
 
-/* As gossip_identify(). `publisher`: on SOCKET_SUB, whose PUB the frame came from; NULL: unknown. */
+/* Implements gossip_identify(). On SOCKET_SUB, `publisher` is the member whose PUB sent the frame, or NULL if
+ * unknown. */
 bool admit_identify(struct admit *a, struct turn *t, const struct event_frame *frame,
                     const struct envelope *envelope, const struct ulid *publisher,
                     struct principal *ret);
@@ -58,7 +60,7 @@ bool admit_identify(struct admit *a, struct turn *t, const struct event_frame *f
 void admit_time(struct admit *a, struct turn *t);
 kith_time admit_deadline(const struct admit *a);
 
-/* hello. False: another kind. The frame is the one that was identified last. */
+/* Handles a hello, which must be the frame last passed to admit_identify(). Returns false for other message kinds. */
 bool admit_receive(struct admit *a, struct turn *t, const struct incoming *in);
 
 #endif

@@ -29,7 +29,7 @@ static void fill(const struct request *r, const struct turn *t, const struct mem
         ret->measured_us = detect_rtt_us(r->detect, &from->id);
 }
 
-/* What is measured counts more than what is estimated; what is not known comes last. */
+/* The measured round-trip time, or else the estimate. Unknown ones sort last. */
 static uint64_t nearness(const struct rtt_info *i)
 {
     uint64_t us = i->measured_us > 0 ? i->measured_us : i->estimate_us;
@@ -43,7 +43,7 @@ static int nearer(const void *a, const void *b)
     return m != n ? (m < n ? -1 : 1) : ulid_compare(&x->to, &y->to);
 }
 
-/* NULL: answered that there is none. */
+/* Sends an error response and returns NULL if there is no such member. */
 static const struct member *find(const struct request *r, struct turn *t, const struct incoming *in,
                                  struct bytes name)
 {

@@ -1,6 +1,7 @@
 #ifndef KITH_GOSSIP_DISTANCE_H
 #define KITH_GOSSIP_DISTANCE_H
-/* The response to get_rtt: the distances between members, from the coordinates in the registry (coordinates.h). */
+/* Handles get_rtt. Round-trip times between members are estimated from their Vivaldi coordinates (coordinates.h),
+ * and also measured where this peer is one end. */
 #include "core/gossip/membership/gossip_request.h"
 
 void distance_asked(const struct request *r, struct turn *t, const struct incoming *in);

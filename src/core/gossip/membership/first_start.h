@@ -17,22 +17,24 @@
 #include "core/gossip/membership/seeds.h"
 
 #define FIRST_START_LOCAL                                                                          \
-    "node/first-start"                 /* local row while it waits: one byte, 1 for a founder */
+    "node/first-start" /* local row that exists during the wait: one byte, 1 for a founder */
 #define FIRST_START_STORE "node/store" /* local row: member_row.store */
 
 /* Sets core->first_start and core->store from what a previous run stored. */
 void first_start_load(struct core *core, const struct event_start *start);
-/* The host starts empty with a valid token. */
+/* Begins the wait. Call it when the host starts with an empty registry and a valid token. */
 void first_start_begin(struct core *core, struct turn *t, bool founder);
-/* A member has admitted this host and reported that the cluster has its voter set, or will have none. */
+/* Ends the wait, for example after a member has reported that the cluster has its voter set, or will have none. */
 void first_start_end(struct core *core, struct turn *t);
-/* Call it when a seed has answered, a member has changed, or a voter set has arrived. */
+/* Reevaluates the conditions above. Call it when a seed has responded, a member has changed, or a voter set has
+ * arrived. */
 void first_start_review(struct core *core, struct turn *t, const struct seeds *seeds);
-/* Whether a founder still needs this seed's answer. */
+/* Whether a founder still needs this seed's response. */
 bool first_start_awaits(const struct core *core, const struct seed *seed);
-/* It waits for a voter set that may never come, and has to ask its seeds again. */
+/* True if the host waits for a voter set that the cluster may never form (too many members, or old versions), so it
+ * must query its seeds again. */
 bool first_start_doubts_set(const struct core *core);
-/* For hello_ok.set_pending. */
+/* Whether the cluster's first voter set is still expected. Sent as hello_ok.set_pending. */
 bool first_start_set_is_pending(const struct core *core, const struct turn *t);
 
 #endif

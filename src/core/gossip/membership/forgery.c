@@ -3,7 +3,7 @@
 #include "core/pki/keys.h"
 #include "lib/base/mem.h"
 
-/* A row about which its owner is being asked. */
+/* A refused row that awaits confirmation by its owner. */
 struct asked {
     enum owners_doubt doubt;
     enum table_id table;
@@ -11,7 +11,7 @@ struct asked {
     uint64_t incarnation;
     struct buf key, sender;
     kith_time since_us, look_us;
-    bool heard; /* the owner was, since then */
+    bool heard; /* a frame from the owner arrived after `since_us` */
 };
 
 struct forgery {
@@ -21,7 +21,7 @@ struct forgery {
     size_t asked_n;
 };
 
-/* Who is behind a frame, as far as that is proved. */
+/* The verified sender of a frame. */
 struct source {
     const struct member *member; /* NULL: only its address is known */
     struct bytes name;
@@ -50,10 +50,10 @@ void forgery_free(struct forgery *f)
     mem_free(f);
 }
 
-/* ---- who sent it ---- */
+/* ---- identifying the sender ---- */
 
-/* Any member can answer in another's name, and can admit a key of its own under another's id. What it cannot is use
- * the other's key, or answer at the address that the other has signed. */
+/* Any member can respond in another's name, and can admit its own key under another's id. But it cannot use the
+ * other's key, or respond at the address that the other has signed. */
 static bool comes_from(const struct event_frame *frame, const struct member_row *row)
 {
     struct key32 curve;
@@ -82,7 +82,7 @@ static struct source source_of(const struct core *core, const struct event_frame
     ". Unless the sender runs an earlier version, which forwards rows unchecked, it may be "       \
     "compromised: see `kith forget --revoke`"
 
-/* One format for all, so that a sender is named once whatever it tries. */
+/* All cases share one format string, so that the refusal log reports each sender only once. */
 static void name_sender(struct core *core, struct turn *t, struct bytes sender, enum table_id table,
                         const struct ulid *owner, const char *why)
 {
@@ -100,7 +100,7 @@ static const char *const denials[] = {
     [OWNERS_REPLAYED] = "it is old, and that host no longer has it" SUSPECT,
 };
 
-/* ---- asking the owner ---- */
+/* ---- confirmation by the owner ---- */
 
 static void ask(struct forgery *f, struct turn *t, struct asked *a)
 {
@@ -130,7 +130,8 @@ static void ask_owner(struct forgery *f, struct turn *t, struct bytes sender,
     ask(f, t, a);
 }
 
-/* The first question may have been lost in a cut that has ended just now: it gets the full time for another. */
+/* On the first frame from an owner, syncs again with a full timeout: the earlier sync may have been lost in a
+ * partition that has just healed. */
 static void hear_owner(struct forgery *f, struct turn *t, const struct event_frame *frame,
                        const struct ulid *sender)
 {
@@ -160,7 +161,7 @@ static bool was_confirmed(const struct forgery *f, const struct turn *t, const s
     return !m || !m->row || key32_is_zero(&m->row->signer) || m->row->signs_since > a->incarnation;
 }
 
-/* False: there is nothing to wait for any more. */
+/* Handles the timeout of a sync. Returns false if the entry is finished and can be removed. */
 static bool look(struct forgery *f, struct turn *t, struct asked *a)
 {
     if (was_confirmed(f, t, a))
@@ -191,9 +192,10 @@ kith_time forgery_deadline(const struct forgery *f)
     return at_us;
 }
 
-/* ---- one row ---- */
+/* ---- handling a refused row ---- */
 
-/* An unsigned row is refused by all who check. It needs an answer only where somebody does not. */
+/* Corrects a refused row in this peer's name. Peers that verify signatures refuse an unsigned row anyway, so (except
+ * for member rows) it is overwritten only if its sender does not verify. */
 static void put_right(struct forgery *f, struct turn *t, const struct source *source,
                       const struct refused_row *r)
 {

@@ -1,36 +1,37 @@
 #ifndef KITH_GOSSIP_FORGERY_H
 #define KITH_GOSSIP_FORGERY_H
 /*
- * Handles rows that were refused because of their owner's signature (core/state/owners.h).
+ * Handles rows that failed the check of their owner's signature (core/state/owners.h).
  *
- * The sender of a forged row is logged, once an hour. The other two kinds of doubt can affect honest rows, which must
- * eventually get through, so the owner decides. Such a row is trusted if it comes from the owner itself. Otherwise this
- * peer compares its rows with the owner's, and logs the sender if that has not delivered the row within FORGERY_ASKING.
- * Another peer's copy is accepted only after the owner has not responded for FORGERY_SILENT. Verdicts play no part in
- * this: any peer can write one, and observers that hold different incarnations of a member agree on none.
+ * The sender of a forged row is logged, once an hour. Rows that are unsigned or appear replayed may be genuine and must
+ * then eventually be accepted, so the owner decides. Such a row is trusted if it comes from the owner itself. Otherwise
+ * this peer syncs with the owner, and logs the sender if the sync has not confirmed the row within
+ * FORGERY_SYNC_TIMEOUT. Another peer's copy is accepted only after the owner has not responded for
+ * FORGERY_OWNER_TIMEOUT. The failure detector's verdicts are not used: any peer can write one, and observers that hold
+ * different incarnations of a member never agree on one.
  *
- * A peer may have been misled, so an owner that sees such a row of its own corrects it for all peers. It raises its
- * incarnation above a member row that it did not write, deletes again what it had deleted, and overwrites what a peer
- * that does not verify has accepted.
+ * Another peer may have accepted the row, so an owner that sees such a row in its own name corrects it for all peers.
+ * It raises its incarnation above a member row that it did not write, deletes replayed rows again, and overwrites rows
+ * accepted by peers that do not verify signatures.
  *
- * At most FORGERY_ASKED pairs of sender and owner are tracked, each for at most FORGERY_KEPT. Repair delivers the rows
- * of the others again.
+ * At most FORGERY_PENDING_MAX pairs of sender and owner are tracked, each for at most FORGERY_PENDING_TTL. Anti-entropy
+ * redelivers the rows of untracked pairs.
  */
 #include "core/gossip/membership/self.h"
 #include "core/state/owners.h"
 
-#define FORGERY_ASKING (10 * KITH_SEC) /* longer than a comparison is tried (core/state/sync.h) */
+#define FORGERY_ASKING (10 * KITH_SEC) /* longer than a sync is retried (core/state/sync.h) */
 #define FORGERY_SILENT KITH_MIN
 #define FORGERY_KEPT   (5 * KITH_MIN)
 #define FORGERY_ASKED  16u
 
 struct forgery;
 
-/* Both are borrowed. */
+/* Both arguments are borrowed. */
 struct forgery *forgery_new(struct core *core, struct self *self);
 void forgery_free(struct forgery *f);
 
-/* After every frame, once it has been handled. */
+/* Processes the rows that were refused while the frame was handled. Call it after every frame. */
 void forgery_evaluate(struct forgery *f, struct turn *t, const struct event_frame *frame,
                       const struct ulid *sender);
 

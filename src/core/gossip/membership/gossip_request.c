@@ -10,7 +10,7 @@
 
 #include <string.h>
 
-/* host:port of a URI, for people. */
+/* The host:port part of a URI, for display. */
 static struct bytes host_port(struct bytes uri)
 {
     static const char mark[] = "://";
@@ -21,7 +21,7 @@ static struct bytes host_port(struct bytes uri)
     return uri;
 }
 
-/* Instances with a process, by their host's own rows. */
+/* Counts the instances that have a process, according to the host's own rows. */
 static uint32_t instances_of(const struct turn *t, const struct ulid *node)
 {
     uint32_t n = 0;
@@ -37,7 +37,7 @@ static uint32_t instances_of(const struct turn *t, const struct ulid *node)
     return n;
 }
 
-/* NULL: it reported nothing lately. */
+/* NULL if the host has no recent load report. */
 static const struct load_info *load_of(const struct turn *t, const struct ulid *node,
                                        struct arena *mem)
 {
@@ -52,7 +52,7 @@ static const struct load_info *load_of(const struct turn *t, const struct ulid *
     return info;
 }
 
-/* NULL: its place is not known yet. */
+/* NULL if the host's Vivaldi coordinate is not known yet. */
 static const struct coord *place_of(const struct request *r, const struct turn *t,
                                     const struct ulid *node, struct arena *mem)
 {
@@ -61,7 +61,7 @@ static const struct coord *place_of(const struct request *r, const struct turn *
     return vivaldi_is_known(place) ? place : NULL;
 }
 
-/* What a host that is gone said last of its instances holds no more: others run them now. */
+/* The instance rows of a host that died or left are stale: other hosts run those instances now. */
 static bool may_run(const struct member *m)
 {
     return m->state == MEMBER_STATE_ALIVE || m->restarting;
@@ -128,7 +128,7 @@ static void get_members_asked(const struct request *r, struct turn *t, const str
     struct member_list list = {.members = infos};
     const struct member *m = members_first(r->core->members);
     for (; m && list.members_n < room; m = members_next(r->core->members, m)) {
-        /* Of whoever was forgotten nothing is left to show but an id. */
+        /* A forgotten member whose row was removed has only an id, and is never listed. */
         if (m->row && (get.all || (!m->forgotten && m->state != MEMBER_STATE_LEFT)))
             fill(r, t, m, &infos[list.members_n++], &mem);
     }
@@ -166,7 +166,7 @@ static void join_asked(const struct request *r, struct turn *t, const struct inc
     arena_deinit(&mem);
 }
 
-/* The command's record, for its history. 0, or as state_put(). */
+/* Adds the forget command to the command history. Returns 0 or an error of state_put(). */
 static int record_command(const struct request *r, struct turn *t, const struct incoming *in,
                           const struct ulid *id, struct bytes node)
 {
@@ -201,7 +201,8 @@ static int record_command(const struct request *r, struct turn *t, const struct 
     return result;
 }
 
-/* A host that was installed again has the name of the one before: that is meant, as long as it is one. */
+/* A reinstalled host shares its name with its predecessor. Returns the predecessor if there is exactly one, and
+ * otherwise `alive`. */
 static const struct member *former_of(const struct request *r, const struct member *alive,
                                       struct bytes name)
 {
@@ -218,7 +219,7 @@ static const struct member *former_of(const struct request *r, const struct memb
     return n == 1 ? found : alive;
 }
 
-/* Who is to be forgotten; NULL: answered why not. */
+/* Returns the member to forget, or NULL after sending an error response. */
 static const struct member *forgettable(const struct request *r, struct turn *t,
                                         const struct incoming *in, struct bytes name)
 {

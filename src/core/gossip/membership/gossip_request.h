@@ -6,10 +6,11 @@
 #include "core/gossip/membership/admit.h"
 #include "core/gossip/membership/joiner.h"
 
-/* A command that others are to have as well before it is answered: src/core/peer has control see to that. */
+/* A response that is deferred until the command has reached other hosts. src/core/peer passes it to
+ * src/core/control, which waits for the acknowledgements. */
 struct request_done {
     struct ack ack;
-    struct buf changed; /* the answer's payload, a `changed`; empty: there is none */
+    struct buf changed; /* the encoded `changed` response; empty if nothing is deferred */
 };
 
 struct request {
@@ -17,10 +18,10 @@ struct request {
     struct admit *admit;
     struct joiner *joiner;
     const struct detect *detect;
-    struct request_done *done; /* the caller's */
+    struct request_done *done; /* output, owned by the caller */
 };
 
-/* False: another kind. */
+/* Returns false for other message kinds. */
 bool gossip_request(const struct request *r, struct turn *t, const struct incoming *in);
 
 #endif

@@ -30,7 +30,7 @@ static void refuse(struct hello_context *h, struct turn *t, const struct incomin
     buf_deinit(&payload);
 }
 
-/* The records of one table, as far as there is room. */
+/* Appends a table's records while they fit into `bytes_left`. Returns the new count. */
 static size_t gather(struct turn *t, enum table_id table, struct bytes *records, size_t n,
                      size_t *room)
 {
@@ -44,8 +44,8 @@ static size_t gather(struct turn *t, enum table_id table, struct bytes *records,
     return n;
 }
 
-/* It hears that it is in, and of the others, when all that is on disk here. The ring's secret and the rows
- * are for nodes: people ask for what they want to see. */
+/* The response is held back until all pending writes are on disk. Only nodes get the ring's secret and the rows:
+ * clients query what they need. */
 static void welcome(struct hello_context *h, struct turn *t, const struct incoming *in,
                     const struct key32 *key, bool node)
 {
@@ -55,7 +55,7 @@ static void welcome(struct hello_context *h, struct turn *t, const struct incomi
     size_t room = HELLO_ROWS_BYTES;
     size_t n = 0;
 
-    if (node) { /* who decides first: a newcomer must not take itself and others like it for a majority */
+    if (node) { /* voters first, so that newcomers cannot mistake themselves for a majority */
         n = gather(t, TABLE_ID_VOTERS, records, n, &room);
         n = gather(t, TABLE_ID_ADMISSION, records, n, &room);
         n = gather(t, TABLE_ID_MEMBER, records, n, &room);
@@ -116,7 +116,7 @@ static void check(struct hello_context *h, const struct hello_sender *sender, st
                   const struct incoming *in, const struct hello *hello, struct arena *mem)
 {
     struct certificate_facts facts;
-    /* Whoever is in stays in when its token is over, and when the issuer is another. */
+    /* An admitted key stays valid after its token has expired or the issuer was rotated. */
     struct certificate_trust trust = h->trust;
     if (!sender->admitted)
         trust.endorser = h->rotated->issuer;
@@ -139,15 +139,15 @@ void hello_receive(struct hello_context *h, const struct hello_sender *sender, s
     struct token_bucket *own = &h->by_key[sender->key.b[0] % HELLO_BUCKETS];
     if (in->route == 0 || !h->core->member)
         return;
-    if (sender
-            ->person) { /* nothing to check, next to nothing to send: no dearer than any request of theirs */
+    /* No rate limit: without verification or rows, this costs no more than any other request. */
+    if (sender->person) {
         welcome(h, t, in, &sender->key, /* node= */ false);
         return;
     }
     if (members_count(h->core->members) >= HELLO_LARGE_MEMBERS &&
         newcomers_has(&h->core->guests, in->route, t->now_us - HELLO_LARGE_EVERY))
         return;
-    /* Without keys all share one bucket, which only loopback can fill. */
+    /* With --insecure there are no keys, so only the shared bucket applies. Only loopback can exhaust it. */
     if ((!h->core->insecure &&
          !token_bucket_take(own, key_rate, t->now_us, 1, /* reserve_permille= */ 0)) ||
         !token_bucket_take(&h->all, all_rate, t->now_us, 1, /* reserve_permille= */ 0)) {

@@ -9,38 +9,38 @@
 #include "core/pki/certificate.h"
 #include "lib/base/token_bucket.h"
 
-/* Keys share a bucket when their first bytes are alike: a table of fixed size, and at worst a wait. */
+/* Keys with the same first byte share a token bucket. This bounds the table, and a collision only delays a hello. */
 #define HELLO_BUCKETS 256
-/* Of rows in one answer; what is more comes by repair. */
+/* Limits on the rows in one response. Anti-entropy delivers the rest. */
 #define HELLO_ROWS_BYTES (2u << 20)
 #define HELLO_ROWS_MAX   4096
-/* A host repeats its hello while it waits. From so many members on the response is large, and a copy for each repeat
- * would only slow a busy seed further. So a connection then gets one response in this time. */
+/* A host repeats its hello while it waits. With HELLO_LARGE_MEMBERS or more members the response is large, and a
+ * copy for each repeat would slow a busy seed further. A connection then gets one response per HELLO_LARGE_INTERVAL. */
 #define HELLO_LARGE_MEMBERS 32
 #define HELLO_LARGE_EVERY   (2 * KITH_SEC)
 
-/* What the cluster is, to one who asks to be let in. */
+/* The cluster's keys and the rate limits that hellos are checked against. */
 struct hello_context {
     struct core *core;
     struct certificate_trust trust;
-    struct key32 ring_public, ring_secret; /* the first ones */
+    struct key32 ring_public, ring_secret; /* the original pair, before any rotation */
     const struct rotated *rotated;
     struct token_bucket all, by_key[HELLO_BUCKETS];
 };
 
-/* What is known of the one who asks, from the frame. */
+/* The key of a hello's sender, and its admission state. */
 struct hello_sender {
     struct key32 key;
-    bool admitted; /* for this very id */
-    bool
-        person; /* admitted, and not a node: says hello whenever it connects, wants only to hear yes */
+    bool admitted; /* for the id in the envelope */
+    /* Admitted, and not a node. Such a client sends a hello on every connection, and needs only a confirmation. */
+    bool person;
     bool revoked;
 };
 
 void hello_receive(struct hello_context *h, const struct hello_sender *sender, struct turn *t,
                    const struct incoming *in);
 
-/* Writes an admission row. 0, or as state_put(). */
+/* Writes an admission row. Returns 0 or an error of state_put(). */
 int hello_admit(struct turn *t, const struct key32 *curve, const struct admission_row *row);
 
 #endif

@@ -7,10 +7,10 @@
 
 #include <string.h>
 
-/* After a newcomer began to make its connections: it listens to others by then. */
+/* Delay from when a newcomer starts to open its connections until its first sync. By then it receives broadcasts. */
 #define COMPARE_LATER (200 * KITH_MS)
 
-/* Every insecure peer is of this cluster: there are no keys to tell clusters apart by. */
+/* All insecure peers default to this cluster id, because they have no keys that distinguish clusters. */
 static const struct ulid insecure_cluster = {"\0insecure  kith"};
 
 struct joiner {
@@ -19,14 +19,14 @@ struct joiner {
     struct rekey *rekey;
     struct self *self;
     struct seeds seeds;
-    struct buf certificate; /* encoded; empty: none was to be had */
+    struct buf certificate; /* encoded; empty if there is none */
     struct buf name;
     struct key32 sign_public;
     struct key32 ring_public;
-    bool can_ask;        /* has what a hello needs */
-    struct ulid greeted; /* by whom, not yet compared with; zero */
-    bool arrived;        /* that one, core->host, is not yet told of this peer */
-    kith_time alone_us;  /* no seed has answered since the start: to be said then */
+    bool can_ask;        /* the credentials for a hello are available */
+    struct ulid greeted; /* the member that accepted the hello; zero if no sync is pending */
+    bool arrived;        /* this peer has yet to announce itself to that member */
+    kith_time alone_us;  /* when to warn that no seed has responded */
 };
 
 struct joiner *joiner_new(struct core *core, struct admit *admit, struct rekey *rekey,
@@ -76,7 +76,7 @@ static void store_key(struct turn *t, const char *name, const struct key32 *key)
     state_put_local(t->state, bytes_str(name), bytes_of(key->b, sizeof(key->b)));
 }
 
-/* Enough to connect, not to bind. */
+/* The public key lets the daemon connect, but not bind. */
 static void know_ring(struct turn *t, const struct key32 *public_key)
 {
     struct effect effect = {.kind = EFFECT_RING, .ring.ring_public = *public_key};
@@ -95,7 +95,7 @@ static void set_cluster(struct turn *t, const struct ulid *cluster)
     state_set_cluster(t->state, cluster);
 }
 
-/* The ring's secret half is known: it is kept, and the sockets may be bound once it is. */
+/* Stores the ring's key pair. The sockets may be bound once it is on disk. */
 static void enter(struct joiner *j, struct turn *t, const struct key32 *ring_secret)
 {
     store_key(t, "ring/public", &j->ring_public);
@@ -106,7 +106,7 @@ static void enter(struct joiner *j, struct turn *t, const struct key32 *ring_sec
     j->core->member = true;
 }
 
-/* In by itself: with no one to check it, its own certificate is taken as its own peers will take it. */
+/* A founder has no peer to admit it, so it writes its own admission row. */
 static void found(struct joiner *j, struct turn *t, const struct token *token)
 {
     struct curve_pair with;
@@ -136,7 +136,7 @@ bool joiner_is_in(const struct event_start *start)
            local(start, "cluster/id").len == sizeof(struct ulid);
 }
 
-/* The keys were rotated while this peer was away, and it is given a host's token of after that. */
+/* Whether the host was given a join token from a key rotation newer than its stored keys. */
 static bool has_later_token(const struct event_start *start)
 {
     struct token token;
@@ -150,7 +150,7 @@ static bool has_later_token(const struct event_start *start)
     return has;
 }
 
-/* With the keys that a former run stored. */
+/* Starts with the keys that a previous run stored. Returns false if they are missing or outdated. */
 static bool start_stored(struct joiner *j, struct turn *t, const struct event_start *start)
 {
     struct key32 issuer, secret;
@@ -172,7 +172,7 @@ static bool start_stored(struct joiner *j, struct turn *t, const struct event_st
     return true;
 }
 
-/* Those of the token, kept: whoever is in needs no token any more, but may need them to find the others again. */
+/* Stores the token's seeds: a member no longer needs its token, but may need the seeds to find the cluster again. */
 static void keep_seeds(struct joiner *j, struct turn *t, const struct token *token)
 {
     struct buf all = {0};
@@ -185,15 +185,15 @@ static void keep_seeds(struct joiner *j, struct turn *t, const struct token *tok
     buf_deinit(&all);
 }
 
-/* This peer is in by what a former run stored. A token that it is given all the same may have newer seeds, whether it
- * has expired or not; one of another cluster is a mistake. */
+/* Handles a token given to a host that is already a member. Even an expired token may have newer seeds. A token of
+ * another cluster causes a warning. */
 static void look_at_token(struct joiner *j, struct turn *t, const struct event_start *start)
 {
     struct token token;
     struct grant grant;
     struct arena mem = {0};
     if (token_open(&token, &grant, start->token, /* wall_ms= */ 0, &mem) != 0)
-        ; /* nothing depends on it */
+        ; /* a member can ignore an invalid token */
     else if (ulid_equal(&grant.cluster, &t->post->cluster))
         keep_seeds(j, t, &token);
     else
@@ -214,8 +214,8 @@ static void make_certificate(struct joiner *j, struct turn *t, const struct even
     keys_wipe(&pair, sizeof(pair));
 }
 
-/* Whether the token is over is for those to say who let this peer in, by their clocks: its own may be wrong, as when it
- * starts for the first time. Only a founder has nobody to ask. */
+/* The admitting peer checks the token's expiry, because this host's clock may be wrong, especially on first boot. No
+ * peer checks a founder, so an expired founder's token is downgraded to an ordinary one. */
 static int open_token(struct turn *t, const struct event_start *start, struct token *ret,
                       struct grant *ret_grant, struct arena *mem)
 {
@@ -262,7 +262,8 @@ static void start_token(struct joiner *j, struct turn *t, const struct event_sta
     arena_deinit(&mem);
 }
 
-/* It began again, or has former keys, and knows where others were: nobody can be talked to without a hello. */
+/* A host that restarted empty or has outdated keys must send a hello first, so it uses the members it knows as
+ * seeds. */
 static void seek_members(struct joiner *j, struct turn *t)
 {
     const struct member *m = members_first(j->core->members);
@@ -323,8 +324,9 @@ static void refused(struct joiner *j, struct turn *t, const struct incoming *in)
     arena_deinit(&mem);
 }
 
-/* Whoever answered hears of this peer at once. One that knew nobody before waits with connections of its own; rows that
- * no hello carries are fetched when it has them, so that what is new meanwhile is not missed. */
+/* Schedules an immediate announcement to the member that accepted the hello, and a sync for the rows that hello_ok
+ * does not carry. A peer that knew no members delays opening its connections, and syncs only afterwards so that it
+ * misses no update in between. */
 static void follow_up(struct joiner *j, const struct turn *t, const struct incoming *in)
 {
     struct core *c = j->core;
@@ -368,7 +370,7 @@ static void accepted(struct joiner *j, struct turn *t, const struct incoming *in
         if (!secret_missing)
             follow_up(j, t, in);
         for (uint32_t i = 0; !secret_missing && i < ok.rows_n; i++)
-            (void)state_merge(t->state, ok.rows[i]); /* old news is no news */
+            (void)state_merge(t->state, ok.rows[i]); /* outdated rows are ignored */
         if (!secret_missing && !ok.set_pending)
             first_start_end(j->core, t);
         first_start_review(j->core, t, &j->seeds);
@@ -408,7 +410,7 @@ void joiner_met(struct joiner *j, struct turn *t, const struct envelope *own)
     first_start_review(j->core, t, &j->seeds);
 }
 
-/* Other hosts are still joining: their handshakes go first. */
+/* Other hosts are still joining: delay this peer's connections so that their handshakes go first. */
 static void settle_later(struct core *c, kith_time now_us)
 {
     if (now_us < c->settles_us)
@@ -424,7 +426,7 @@ void joiner_changed(struct joiner *j, struct turn *t, const struct ulid *member)
     first_start_review(j->core, t, &j->seeds);
     if (!member || !core_alive(j->core, member))
         return;
-    for (uint32_t i = 0; i < j->seeds.n; i++) { /* it may be an awaited seed */
+    for (uint32_t i = 0; i < j->seeds.n; i++) { /* the member may be an awaited seed */
         struct seed *seed = &j->seeds.list[i];
 
         if (first_start_awaits(j->core, seed))
@@ -432,7 +434,7 @@ void joiner_changed(struct joiner *j, struct turn *t, const struct ulid *member)
     }
 }
 
-/* Once an hour, until one answers. */
+/* Repeats hourly until a seed responds. */
 static void say_alone(struct joiner *j, struct turn *t)
 {
     struct buf names = {0};
@@ -469,7 +471,7 @@ static void try_seed(struct joiner *j, struct turn *t, struct seed *s)
     seeds_asked(s, t->now_us, needed || lost, c->member, t->rng);
 }
 
-/* A newcomer on the connection of its hello, one that is back on one that is to stand. */
+/* A newcomer uses the connection of its hello. A returning member uses a regular, lasting connection. */
 static void arrive(struct joiner *j, struct turn *t)
 {
     j->arrived = false;

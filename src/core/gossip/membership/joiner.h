@@ -14,30 +14,31 @@
 #include "core/gossip/membership/rekey.h"
 #include "core/gossip/membership/self.h"
 
-#define JOINER_SEEK    16              /* members that are seeds for one that began again */
-#define JOINER_ALONE   (10 * KITH_SEC) /* no seed answers for so long: the log says so */
-#define JOINER_AWAITED (20 * KITH_MS)  /* after a member arrived, a founder asks its seeds again */
+#define JOINER_SEEK  16              /* known members used as extra seeds by a host that rejoins */
+#define JOINER_ALONE (10 * KITH_SEC) /* warn if no seed has responded for this long */
+/* Delay from a member's arrival until a founder retries its seeds. */
+#define JOINER_AWAITED (20 * KITH_MS)
 
 struct joiner;
 
-/* What a former run stored is enough to be in: no token is needed. */
+/* Whether a previous run stored the cluster's id and keys, so that no token is needed. */
 bool joiner_is_in(const struct event_start *start);
 
 struct joiner *joiner_new(struct core *core, struct admit *admit, struct rekey *rekey,
                           struct self *self);
 void joiner_free(struct joiner *j);
 
-/* Sets core->member when this peer is in by itself. */
+/* Sets core->member if this peer needs no admission. */
 void joiner_start(struct joiner *j, struct turn *t, const struct event_start *start);
-/* hello_ok and hello_refused. False: another kind. May set core->member. */
+/* Handles hello_ok and hello_refused, and may set core->member. Returns false for other message kinds. */
 bool joiner_receive(struct joiner *j, struct turn *t, const struct incoming *in);
 
-/* An own frame came back: a seed is this very peer. */
+/* Handles a frame that this peer sent to itself, which shows that it is one of its own seeds. */
 void joiner_met(struct joiner *j, struct turn *t, const struct envelope *own);
-/* This member has changed; NULL: the voter set has. */
+/* Call it when `member` has changed, or with NULL when the voter set has changed. */
 void joiner_changed(struct joiner *j, struct turn *t, const struct ulid *member);
 
-/* Tries this address from now on. As seeds_try(). */
+/* Adds the address as a seed. Returns the result of seeds_add_address(). */
 int joiner_try(struct joiner *j, struct turn *t, struct bytes addr);
 
 void joiner_time(struct joiner *j, struct turn *t);

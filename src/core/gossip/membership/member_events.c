@@ -46,7 +46,7 @@ static void tell_each(const struct member_events_burst *b, const struct core *co
     }
 }
 
-/* Tells what has come together and was not told one by one. The burst is over. */
+/* Ends the burst. A large one is reported as one event, a small one as an event for each unreported member. */
 static void tell_burst(struct member_events_burst *b, const struct core *core, struct turn *t,
                        const char *what, const char *happened, size_t of)
 {
@@ -84,7 +84,7 @@ static bool is_over(const struct member_events_burst *b, kith_time now_us)
     return b->n > 0 && now_us - b->last_us >= MEMBER_EVENTS_QUIET;
 }
 
-/* One more of a burst. True: it is to be told for itself. */
+/* Returns true if the member is to be reported individually. */
 static bool join(struct member_events_burst *b, const struct ulid *id, kith_time now_us)
 {
     bool alone = b->n < MEMBER_EVENTS_ALONE && b->told < MEMBER_EVENTS_ALONE;
@@ -100,7 +100,6 @@ static bool join(struct member_events_burst *b, const struct ulid *id, kith_time
 
 enum undone { NOT_IN_IT, UNTOLD, TOLD };
 
-/* It is no part of the burst after all. */
 static enum undone undo(struct member_events_burst *b, const struct ulid *id)
 {
     for (size_t i = 0; i < b->n; i++) {
@@ -114,7 +113,8 @@ static enum undone undo(struct member_events_burst *b, const struct ulid *id)
     return NOT_IN_IT;
 }
 
-/* It went, and another burst may have it as back; or the other way round. */
+/* Records a death or a return. If the opposite change is still in `from`, the two cancel out. Returns true if the
+ * member is to be reported individually. */
 static bool move(struct member_events_burst *from, struct member_events_burst *to,
                  const struct ulid *id, kith_time now_us)
 {

@@ -4,7 +4,7 @@
  * Reports members that join, leave and fail, in `kith events` and the log.
  *
  * Hosts that share a switch fail together, and a partition removes half of the cluster: that should be one event, not
- * fifty. The first MEMBER_EVENTS_ALONE deaths are reported immediately and individually. Further ones, each within
+ * fifty. The first MEMBER_EVENTS_UNGROUPED deaths are reported immediately and individually. Further ones, each within
  * MEMBER_EVENTS_QUIET of the previous one, are reported as one event with the total count when no more follow. That
  * event is "members-lost", or "cluster-split" if they are at least MEMBER_EVENTS_SPLIT_PERCENT of the members that were
  * alive. Dead members that return are grouped likewise, as "members-back".
@@ -16,23 +16,23 @@
 #include "core/gossip/common/core.h"
 
 #define MEMBER_EVENTS_ALONE         2
-#define MEMBER_EVENTS_QUIET         (4 * KITH_SEC) /* deaths are found within 2 to 4 s */
+#define MEMBER_EVENTS_QUIET         (4 * KITH_SEC) /* deaths are detected within 2 to 4 s */
 #define MEMBER_EVENTS_SPLIT_PERCENT 40
-/* So many are named; the others are counted. */
+/* A grouped event lists this many names, and counts the rest. */
 #define MEMBER_EVENTS_NAMED 8
 
-/* Deaths, or returns, that belong together. */
+/* Deaths, or returns, that are close together in time. */
 struct member_events_burst {
     struct member_events_one {
         struct ulid id;
         bool told;
-    } * list; /* in the order in which they came */
+    } * list; /* in order of occurrence */
     size_t n, cap;
-    size_t told; /* one by one */
+    size_t told; /* entries that were reported individually */
     kith_time last_us;
 };
 
-struct member_events { /* a zeroed one is valid */
+struct member_events { /* valid when zeroed */
     struct member_events_burst lost, back;
 };
 

@@ -17,10 +17,10 @@
 #include "core/gossip/common/core.h"
 
 #define REAP_LEFT  (24 * KITH_HOUR)
-#define REAP_DEAD  (30 * 24 * KITH_HOUR) /* the horizon where none is given */
+#define REAP_DEAD  (30 * 24 * KITH_HOUR) /* the default horizon */
 #define REAP_EVERY (10 * KITH_MIN)
 
-struct reaper {        /* a zeroed one is valid */
+struct reaper {        /* valid when zeroed */
     kith_time dead_us; /* the horizon; 0: REAP_DEAD */
     kith_time look_us;
 };

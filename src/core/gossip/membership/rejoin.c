@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-/* Its own row as the run before left it does not know of the stamp yet. */
+/* True if the member row left by the previous run does not acknowledge the reset yet. */
 static bool is_first_since(const struct core *core, const struct turn *t)
 {
     const struct row *row = state_get(t->state, TABLE_ID_MEMBER, ulid_bytes(&core->self));
@@ -34,7 +34,7 @@ void rejoin_start(struct core *core, struct turn *t, const struct event_start *s
             "forgotten while it was away: the rows that it wrote are saved in its data directory");
 }
 
-/* Table, key, and what it says. */
+/* Prints the table, key and value. */
 static void print_row(struct buf *out, const struct row *row)
 {
     const struct wire_struct *type = table_value(row->table);
@@ -51,7 +51,8 @@ static void print_row(struct buf *out, const struct row *row)
     arena_deinit(&mem);
 }
 
-/* One line a row. Rows that only this peer writes speak of itself and of times that are over. */
+/* Prints one line for each row that this peer wrote. RULE_OWN tables are skipped: they only describe its own past
+ * state. */
 static size_t print_own(const struct core *core, const struct turn *t, struct buf *out)
 {
     size_t n = 0;
@@ -118,7 +119,7 @@ void rejoin_tell(struct turn *t, const struct member *m, uint64_t route)
     uint64_t before = effects_wait(t->out, state_row_token(t->state, verdict));
     if (uri.len > 0)
         post_send(t->post, t->out, uri, WIRE_ROWS, buf_bytes(&payload), /* correlation= */ 0);
-    else /* news has the same fields */
+    else /* `news` has the same fields as `rows` */
         post_reply(t->post, t->out, route, WIRE_NEWS, buf_bytes(&payload), /* correlation= */ 0);
     effects_wait(t->out, before);
     buf_deinit(&payload);

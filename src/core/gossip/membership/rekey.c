@@ -3,18 +3,18 @@
 #include "lib/base/mem.h"
 #include "lib/base/token_bucket.h"
 
-#define NEWS_KEY   "news"         /* of table rotation */
+#define NEWS_KEY   "news"         /* key in TABLE_ID_ROTATION */
 #define BOXES_LAST KITH_HOUR      /* far longer than a row takes to reach a live member */
-#define COMPANY    (3 * KITH_SEC) /* whoever has heard nobody for so long is alone */
+#define COMPANY    (3 * KITH_SEC) /* a peer that has received nothing for this long is isolated */
 
-/* News from anybody that cannot be told from the truth without checking a signature. */
+/* Any sender may deliver a ring_news, and each one costs a signature check. */
 static const struct token_rate checks_rate = {20, 40};
 
 struct rekey {
     struct core *core;
     struct rotated known;
-    struct key32 first_issuer, first_ring; /* public */
-    uint32_t served;                       /* the rotation whose key the sockets have */
+    struct key32 first_issuer, first_ring; /* the original public keys */
+    uint32_t served;                       /* number of the rotation whose key the sockets use */
     kith_time switch_us, knock_us;
     struct token_bucket checks;
 };
@@ -49,7 +49,7 @@ const struct rotated *rekey_known(const struct rekey *r)
     return &r->known;
 }
 
-/* ---- who has which keys ---- */
+/* ---- rotation numbers of the members ---- */
 
 static uint32_t number_of(const struct turn *t, const struct ulid *node)
 {
@@ -76,9 +76,9 @@ static void say_number(const struct rekey *r, struct turn *t)
     buf_deinit(&value);
 }
 
-/* A member that may have the ring's secret, this peer included. */
+/* An iterator over the members that may have the ring's secret, including this peer. */
 struct host {
-    struct row row; /* where the walk is; zeroed at first */
+    struct row row; /* cursor; zeroed at the start */
     struct key32 key;
     const struct member *member;
 };
@@ -101,7 +101,7 @@ static bool is_behind(const struct host *h, const struct rekey *r, const struct 
     return number_of(t, &h->member->id) < r->known.chain.n;
 }
 
-/* ---- changing over ---- */
+/* ---- switching keys ---- */
 
 static void serve(struct turn *t, const struct curve_pair *ring, uint64_t wait)
 {
@@ -111,7 +111,7 @@ static void serve(struct turn *t, const struct curve_pair *ring, uint64_t wait)
     effects_add(t->out, &effect);
 }
 
-/* At a time of its own within that distance, so that not all knock at once. */
+/* Adds jitter, so that the peers do not all push at the same time. */
 static void knock_later(struct rekey *r, struct turn *t)
 {
     kith_time every_us = REKEY_KNOCK * (kith_time)((members_alive(r->core->members) + 3) / 4);
@@ -128,7 +128,8 @@ void rekey_enter(struct rekey *r, struct turn *t, const struct curve_pair *first
     serve(t, r->served ? &r->known.ring : first, wait);
     if (!r->served)
         return;
-    /* A token of after a rotation has the latest public half, and that is the one that was stored. */
+    /* A token issued after a rotation carries the latest public key, which was stored as is. Derive the original one
+     * from the secret. */
     keys_curve_pair_from_secret(&derived, &first->secret);
     r->first_ring = derived.public_key;
     keys_wipe(&derived, sizeof(derived));
@@ -147,7 +148,7 @@ static void change_over(struct rekey *r, struct turn *t)
                (unsigned)r->served);
 }
 
-/* ---- learning ---- */
+/* ---- applying a rotation ---- */
 
 static void put_row(const struct rekey *r, struct turn *t, struct bytes key, struct buf *value)
 {
@@ -156,7 +157,7 @@ static void put_row(const struct rekey *r, struct turn *t, struct bytes key, str
     buf_reset(value);
 }
 
-/* Where a row cannot be written, or does not arrive, a knock does the same a few seconds later. */
+/* If a row cannot be written or does not arrive, a direct push delivers the rotation a few seconds later. */
 static void publish(const struct rekey *r, struct turn *t)
 {
     const struct key32 *secret = &r->known.ring.secret;
@@ -179,7 +180,8 @@ static bool has_company(const struct rekey *r, const struct turn *t)
     return r->core->counts.probes_answered > 0 && t->now_us < r->core->heard_us + COMPANY;
 }
 
-/* `spread`: it came by the registry, where the others read it, too. As rotated_learn(). */
+/* `in_registry`: the other members get the rotation from the registry, so it need not be published here. Returns the
+ * result of rotated_apply(). */
 static int learn(struct rekey *r, struct turn *t, const struct ring_news *news,
                  const struct curve_pair *with, bool spread)
 {
@@ -237,9 +239,9 @@ static void learn_by_rows(struct rekey *r, struct turn *t, const struct row *row
     arena_deinit(&mem);
 }
 
-/* ---- knocking ---- */
+/* ---- pushing to lagging members ---- */
 
-/* It may have gone on from the keys that its row tells of, and the row not have come. */
+/* The member's row may be stale, so half of the attempts use a random key among those that it could have by now. */
 static void knock_at(const struct rekey *r, struct turn *t, const struct host *h)
 {
     uint32_t told = number_of(t, &h->member->id), left = r->known.chain.n - told;
@@ -253,7 +255,7 @@ static void knock_at(const struct rekey *r, struct turn *t, const struct host *h
     buf_deinit(&news);
 }
 
-/* Those that are behind are drawn as into a reservoir (Vitter, 1985). */
+/* Picks the lagging members by reservoir sampling (Vitter, 1985). */
 static void knock(struct rekey *r, struct turn *t)
 {
     struct host drawn[REKEY_KNOCKS];
@@ -282,7 +284,7 @@ void rekey_row(struct rekey *r, struct turn *t, const struct row *row)
         learn_by_rows(r, t, row);
     else if ((row->table == TABLE_ID_MEMBER || row->table == TABLE_ID_ADMISSION) && r->served > 0 &&
              r->knock_us == KITH_NEVER)
-        knock_later(r, t); /* it may have joined behind a cut */
+        knock_later(r, t); /* the member may have joined behind a partition */
 }
 
 void rekey_time(struct rekey *r, struct turn *t)
@@ -342,7 +344,7 @@ static void answer(const struct rekey *r, struct turn *t, const struct incoming 
     arena_deinit(&mem);
 }
 
-/* NULL: it is done, also when it was before. */
+/* Returns an error message, or NULL if the rotation was applied or is already known. */
 static const char *put(struct rekey *r, struct turn *t, const struct incoming *in,
                        struct arena *mem)
 {

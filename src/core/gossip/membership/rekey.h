@@ -3,15 +3,16 @@
 /*
  * Moves all members to the cluster's latest keys (rotated.h) without downtime.
  *
- * A socket has one ring key, so hosts with different keys cannot connect. The peer that receives a rotation writes it
- * to the registry, with the ring's new secret sealed to each live member. Each member refuses earlier tokens as soon as
- * it reads that, and switches its sockets REKEY_DELAY later. So all switch within the time that a row takes to spread,
- * regardless of their clocks, and no probe is missed for long enough to count.
+ * A socket has one ring key (the CURVE key shared by all members), so hosts with different keys cannot connect. The
+ * peer that receives a rotation writes it to the registry, with the ring's new secret sealed to each live member. Each
+ * member refuses earlier tokens as soon as it reads the rotation, and switches its sockets REKEY_DELAY later. So all
+ * switch within the time that a row takes to spread, regardless of their clocks, which is too short to trigger the
+ * failure detector.
  *
- * A member that missed the rotation still listens with an earlier key. Each member publishes in a row which keys it
- * has, and the others "knock" at those that are behind: they connect with that member's key and send the rotation.
- * Nothing is read from such a connection, since anyone with the earlier key may be at its other end. If that member is
- * not alone, as behind a partition, it passes the rotation on through the registry, so that its side switches together.
+ * A member that missed the rotation still listens with an earlier key. Each member publishes its rotation number in a
+ * row, and the others push the rotation to members that lag, by connecting with the earlier key. Nothing is read from
+ * such a connection, since anyone with that key may be at its other end. If the lagging member has live peers, as
+ * behind a partition, it passes the rotation on through the registry, so that its side switches together.
  *
  * A host that cannot be reached in this way, because its address changed or it was forgotten, needs a new token
  * (joiner.h).
@@ -20,7 +21,8 @@
 #include "core/gossip/membership/rotated.h"
 
 #define REKEY_DELAY (2 * KITH_SEC)
-/* Each peer knocks at up to REKEY_KNOCKS members this often, and less often in proportion where more than four live. */
+/* Each peer pushes to up to REKEY_PUSH_MAX members per interval. Above four live members, the interval grows in
+ * proportion to their number. */
 #define REKEY_KNOCK  (2 * KITH_SEC)
 #define REKEY_KNOCKS 8u
 
@@ -29,21 +31,22 @@ struct rekey;
 struct rekey *rekey_new(struct core *core);
 void rekey_free(struct rekey *r);
 void rekey_start(struct rekey *r, const struct event_start *start);
-/* The cluster's first issuer, from which on rotations are followed. */
+/* Sets the cluster's original issuer, the root from which the chain of rotations is verified. */
 void rekey_trust(struct rekey *r, const struct key32 *issuer);
 
-/* Borrowed; it follows what this peer learns. */
+/* The result is borrowed, and is updated in place as rotations arrive. */
 const struct rotated *rekey_known(const struct rekey *r);
 
-/* An encoded ring_news out of a hello_ok, or out of a founder's token: then `with` opens its box, else that is NULL. */
+/* Applies an encoded ring_news from a hello_ok or a founder's token. `recipient` is the token's key pair, which
+ * unseals the secret, or NULL to use this host's. */
 void rekey_hear(struct rekey *r, struct turn *t, struct bytes news, const struct curve_pair *with);
-/* This peer is a member, and these are the ring's first keys: its sockets are bound with the latest ones, once the
- * batch `wait` is stored. */
+/* Call it when this peer becomes a member. `first` is the ring's original key pair. The sockets are bound with the
+ * latest keys once the batch `wait` is stored. */
 void rekey_enter(struct rekey *r, struct turn *t, const struct curve_pair *first, uint64_t wait);
 
-/* ring_news, get_rotation and put_rotation. False: another kind. */
+/* Handles ring_news, get_rotation and put_rotation. Returns false for other message kinds. */
 bool rekey_receive(struct rekey *r, struct turn *t, const struct incoming *in);
-/* Any row that has changed. */
+/* Call it for every changed row. */
 void rekey_row(struct rekey *r, struct turn *t, const struct row *row);
 
 void rekey_time(struct rekey *r, struct turn *t);

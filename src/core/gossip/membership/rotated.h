@@ -11,36 +11,37 @@
 #include "core/state/state.h"
 #include "core/state/turn.h"
 
-struct rotated {            /* a zeroed one is valid: there was no rotation */
-    struct rotations chain; /* in mem */
-    struct bytes revoked;   /* likewise; as in ring_news */
+struct rotated {            /* valid when zeroed: no rotation yet */
+    struct rotations chain; /* allocated in `mem` */
+    struct bytes revoked;   /* in `mem`; formatted like ring_news.revoked */
     struct curve_pair ring; /* the latest */
     struct key32 issuer;    /* the latest */
-    struct curve_pair own;  /* this host's */
+    struct curve_pair own;  /* this host's key pair */
     struct arena mem;
 };
 
-/* With what a former run stored. */
+/* Loads the rotations that a previous run stored. */
 void rotated_start(struct rotated *r, const struct event_start *start);
 void rotated_deinit(struct rotated *r);
-/* How many rotations a former run stored. */
+/* Returns the number of rotations that a previous run stored. */
 uint32_t rotated_stored(const struct event_start *start);
 
-enum { ROTATED_SEALED = ROTATION_FORGED + 1 }; /* the secret in it cannot be had */
+enum { ROTATED_SEALED = ROTATION_FORGED + 1 }; /* the sealed secret cannot be decrypted */
 
-/* Takes and stores what is new, if it can be believed. `with` opens its box. 0, an enum rotation_problem, or
+/* Verifies and stores new rotations. `recipient` unseals the ring's secret. Returns 0, an enum rotation_problem, or
  * ROTATED_SEALED. */
 int rotated_learn(struct rotated *r, struct turn *t, const struct ring_news *news,
                   const struct key32 *first_issuer, const struct curve_pair *with);
 
-/* A host that the list names. */
+/* Whether the host's key is in the `revoked` list. */
 bool rotated_excludes(const struct rotated *r, const struct key32 *host);
-/* Appends a ring_news for a host, or without a box (NULL); its list has all hosts that this peer holds to be revoked,
- * too. False: it is no usable key. */
+/* Appends a ring_news with the secret sealed to `host`, or without the secret if `host` is NULL. Its list of revoked
+ * hosts includes those revoked in this peer's admission rows. Returns false if `host` is not a valid key. */
 bool rotated_tell(struct buf *out, const struct rotated *r, const struct state *state,
                   const struct key32 *host);
 
-/* Admitted hosts, revoked ones too, as state_walk() has it. Of *ret only what has a fixed size may be used. */
+/* Iterates over the admitted hosts, including revoked ones, like state_walk(). Only the fixed-size fields of *ret
+ * are valid. */
 bool rotated_walk_hosts(const struct state *state, struct row *row, struct key32 *ret_key,
                         struct admission_row *ret);
 

@@ -25,7 +25,7 @@ void seeds_deinit(struct seeds *s)
     buf_deinit(&s->own);
 }
 
-/* The next of a list of texts that each end with a NUL. */
+/* Removes the first string from a list of NUL-terminated strings. */
 static bool next_text(struct bytes *list, struct bytes *ret)
 {
     const uint8_t *end = list->len > 0 ? memchr(list->data, 0, list->len) : NULL;
@@ -46,7 +46,7 @@ static bool own_uri(const struct seeds *s, struct bytes uri)
     return false;
 }
 
-/* Of tcp://HOST:PORT or ws://HOST:PORT; empty for any other. */
+/* The "HOST:" part of tcp://HOST:PORT or ws://HOST:PORT; empty for other URIs. */
 static struct bytes host_of(struct bytes uri)
 {
     size_t from = bytes_starts(uri, bytes_str("tcp://"))  ? 6
@@ -178,7 +178,7 @@ static bool answers(const struct seeds *s, const struct member *m, struct bytes 
     return lives(m) && !ulid_equal(&m->id, &s->self) && lists(m, uri);
 }
 
-/* A name that leads to this peer alone may lead to others next time. */
+/* While this peer is alone, a name that led back to it is retried: it may resolve to another host next time. */
 static bool answers_to_name(const struct seeds *s, const struct seed *seed,
                             const struct members *members, kith_time now_us)
 {
@@ -193,7 +193,7 @@ bool seeds_has_turn(const struct seed *seed, const struct members *members, stru
     return !seed->of_member || alive <= SEEDS_ASKERS || rng_below(rng, alive) < SEEDS_ASKERS;
 }
 
-/* Nearly always it is whoever did a second ago. */
+/* The member found by the previous check is tried first, because it rarely changes. */
 bool seeds_wants(const struct seeds *s, struct seed *seed, const struct members *members,
                  kith_time now_us)
 {
@@ -221,7 +221,7 @@ void seeds_asked(struct seed *seed, kith_time now_us, bool wanted, bool member, 
     seed->every_us = wanted ? kith_time_min(2 * seed->every_us, SEEDS_LONGEST) : SEEDS_FIRST;
     if (!wanted)
         every_us = SEEDS_LONGEST;
-    /* A quarter to either side, so that those who started together do not ask together. */
+    /* Jitter of 25 % either way, so that hosts that started together do not retry together. */
     seed->at_us = now_us + every_us * 3 / 4 + (kith_time)rng_below(rng, (uint64_t)every_us / 2);
 }
 

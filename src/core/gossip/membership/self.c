@@ -10,26 +10,27 @@
 #define ANNOUNCE_TO    3
 #define ANNOUNCE_FIRST (300 * KITH_MS)
 #define ANNOUNCE_MAX   (10 * KITH_SEC)
-/* Distance of two raises for suspicion alone: doubles, is forgotten after a quiet time. */
+/* Backoff between refutations of mere suspicion. It doubles, and is reset after a quiet period. */
 #define RAISE_FIRST  KITH_SEC
 #define RAISE_MAX    (8 * KITH_SEC)
 #define RAISE_FORGET KITH_MIN
-/* Doubts of different observers within this time count together. */
+/* Suspicions of different observers within this window are counted together. */
 #define DOUBTS_WITHIN (3 * KITH_SEC)
-/* Half of its observers have to doubt it before it rises, two where there are few: less than it takes to agree on
- * its death, and of ten more than the two or three who wait for a lost packet at any time under heavy loss. Each
- * rise is told to everybody. */
+/* The peer refutes once half of its observers, and at least two, suspect it. That is fewer than are needed to
+ * declare it dead. With ten observers it is more than the two or three that wait for a lost packet at any time under
+ * heavy loss. The threshold matters because each refutation is broadcast. */
 #define DOUBTS_LEAST 2
 #define DOUBTS       (RINGS_OBSERVERS / 2)
 
-/* One who died and rose lately rises again only when the others answer it, or none is left, or after this time: so
- * whoever loses most of its packets does not go on and off. */
+/* After refuting its death, a peer refutes again only after REFUTE_HOLDOFF, after being healthy for
+ * REFUTE_HEALTHY_FOR, or if no member is alive. This keeps a peer that loses most of its packets from flapping. */
 #define REVIVE_AGAIN (5 * KITH_MIN)
 #define REVIVE_WELL  (3 * KITH_SEC)
-/* Answers to probes of members considered dead, a second. */
+/* Rate limit for notifying members that they are considered dead. */
 static const struct token_rate accuse_rate = {.per_second = 20, .burst = 20};
 
-/* How far the clock is off is told again when that changed by so much, and not more often than that. */
+/* The clock offset is republished when it changes by CLOCK_REPORT_STEP or returns to 0, at most once per
+ * CLOCK_REPORT_INTERVAL. */
 #define CLOCK_STEP  (30 * KITH_SEC)
 #define CLOCK_AGAIN (10 * KITH_SEC)
 
@@ -40,17 +41,17 @@ struct doubt {
 
 struct self {
     struct core *core;
-    struct arena mem; /* of `row` */
+    struct arena mem; /* backs `row` */
     struct member_row row;
-    uint64_t token; /* of the batch that makes the incarnation durable */
-    bool known;     /* somebody probed this peer at its incarnation */
+    uint64_t token; /* store token of the batch that makes the incarnation durable */
+    bool known;     /* this peer was probed at its current incarnation */
     kith_time announce_at_us, announce_every_us;
     kith_time raise_after_us, raise_every_us;
-    struct doubt doubts[DOUBTS]; /* the latest of as many observers */
-    kith_time revived_us;        /* when it last rose from a verdict; 0: never */
+    struct doubt doubts[DOUBTS]; /* the latest one from each recent observer */
+    kith_time revived_us;        /* start of the current REFUTE_HOLDOFF; 0: none yet */
     struct token_bucket accusing;
-    uint64_t held_at;   /* it is considered dead at this incarnation and waits to rise; 0 */
-    kith_time clock_us; /* when the clock was reported last; 0: never */
+    uint64_t held_at;   /* incarnation of a death whose refutation is deferred, or 0 */
+    kith_time clock_us; /* when the clock offset was last reported; 0: never */
 };
 
 struct self *self_new(struct core *core)
@@ -118,19 +119,20 @@ void self_enter(struct self *s, struct turn *t)
 {
     const struct row *verdict = state_get(t->state, TABLE_ID_VERDICT, ulid_bytes(&s->core->self));
 
-    /* A daemon that was shutting down stored the verdict without obeying it. */
+    /* A daemon that was shutting down may have stored the verdict without acting on it. */
     if (verdict && rejoin_verdict(s->core, t, verdict))
         s->core->begins_anew = true;
     s->row.left = false;
     s->row.store = s->core->store;
     write_row(s, t);
     announce_anew(s, t);
-    if (s->core->settles_us > t->now_us) /* whoever let it in is told, and tells */
+    /* The admitting member gets the row first, and forwards it. */
+    if (s->core->settles_us > t->now_us)
         s->announce_at_us = s->core->settles_us + ANNOUNCE_FIRST;
 }
 
-/* Whoever gets the row over a connection passes it on, so it is known even though nobody may listen to
- * this peer's PUB: it has just started, or their subscriptions are being made again. */
+/* A member that receives the row directly forwards it. So the row spreads even if this peer's PUB has no
+ * subscribers, as just after a start or while they resubscribe. */
 static void tell_a_few(struct self *s, struct turn *t)
 {
     for (int i = 0; i < ANNOUNCE_TO; i++) {
@@ -158,10 +160,10 @@ void self_leave(struct self *s, struct turn *t, kith_time back_us)
     s->row.ended_ms = back_us > 0 ? t->wall_us / KITH_MS : 0;
     s->row.back_ms = (uint32_t)(back_us / KITH_MS);
     write_row(s, t);
-    tell_a_few(s, t); /* there is no later to repair a goodbye that was not heard */
+    tell_a_few(s, t); /* after the exit, anti-entropy cannot repair a lost broadcast */
 }
 
-/* Rises above `above`, durably before anyone hears of it: the row and what tells of it wait. */
+/* Raises the incarnation past `above`. Messages that carry the new value wait until it is on disk. */
 static void raise(struct self *s, struct turn *t, uint64_t above, const char *why)
 {
     uint64_t next = state_incarnation(t->state);
@@ -182,7 +184,7 @@ static bool may_revive(const struct self *s, kith_time now_us)
            (well_us != 0 && now_us - well_us >= REVIVE_WELL);
 }
 
-/* It is considered dead at `at`, and is not. */
+/* Refutes the claim of member `by` that this peer is dead at incarnation `at`. */
 static void revive(struct self *s, struct turn *t, const struct ulid *by, uint64_t at)
 {
     struct ulid_text text;
@@ -207,7 +209,7 @@ static void tell(struct self *s, struct turn *t, struct bytes uri, enum wire_kin
         return;
     struct rows rows = {.records = &row->record, .records_n = 1};
     struct buf payload = {0};
-    rows_encode(&payload, &rows); /* news has the same fields */
+    rows_encode(&payload, &rows); /* `news` has the same fields as `rows` */
     uint64_t before = effects_wait(t->out, s->token);
     post_send(t->post, t->out, uri, kind, buf_bytes(&payload), /* correlation= */ 0);
     effects_wait(t->out, before);
@@ -224,7 +226,7 @@ void self_arrive(struct self *s, struct turn *t, struct bytes hello_uri)
     tell(s, t, hello_uri, WIRE_NEWS);
 }
 
-/* How many observers doubt it lately, `by` now among them. */
+/* Records a suspicion from `by`. Returns the number of observers with a recent suspicion. */
 static size_t doubters(struct self *s, const struct ulid *by, kith_time now_us)
 {
     struct doubt *oldest = &s->doubts[0];
@@ -244,7 +246,6 @@ static size_t doubters(struct self *s, const struct ulid *by, kith_time now_us)
     return n;
 }
 
-/* How many have to. */
 static size_t doubters_needed(const struct self *s)
 {
     size_t others = core_others(s->core), half = rings_wanted(members_alive(s->core->members)) / 2;
@@ -253,13 +254,13 @@ static size_t doubters_needed(const struct self *s)
     return others < half ? others : half;
 }
 
-/* Suspicion at the present incarnation by one observer. */
+/* Handles one observer's suspicion of the current incarnation. */
 static void suspected(struct self *s, struct turn *t, const struct ulid *by)
 {
     if (doubters(s, by, t->now_us) < doubters_needed(s) || !may_revive(s, t->now_us))
         return;
     if (s->core->well_since_us == 0)
-        s->revived_us = t->now_us; /* what they say may be true: once is enough */
+        s->revived_us = t->now_us; /* the suspicion may be justified, so start the holdoff */
     if (t->now_us < s->raise_after_us)
         return;
     if (s->raise_every_us == 0 || t->now_us - s->raise_after_us > RAISE_FORGET)
@@ -290,8 +291,7 @@ static void answer(struct self *s, struct turn *t, const struct incoming *in, co
     buf_deinit(&payload);
 }
 
-/* One that is considered dead asks as if it were not: it is told, and has to rise above that, or it stays
- * dead by a misunderstanding. */
+/* If the sender of a probe is considered dead, notifies it. Otherwise it might never learn that it has to refute. */
 static void accuse(struct self *s, struct turn *t, const struct incoming *in)
 {
     const struct ulid *id = &in->who.id;
@@ -343,7 +343,8 @@ static void probed(struct self *s, struct turn *t, const struct incoming *in)
     answer(s, t, in, &p);
 }
 
-/* An observer says that it misses this peer. Hearing of it is the answer; it probes again at once. */
+/* Handles an observer's failure report, if it is about this peer. No response is needed: the observer probes again
+ * immediately. */
 static bool missed(struct self *s, struct turn *t, const struct incoming *in)
 {
     struct miss m;
@@ -378,9 +379,9 @@ static void end_as_intruder(struct self *s, struct turn *t)
     s->core->leaving = true;
 }
 
-/* Its own row. As another process of this id wrote it: an older life that this data folder does not
- * remember (it was restored), or a clone. Rising above it is right in both cases, unless it is this
- * process that is the intruder; which may be proved by this very rise, so each own row is looked at. */
+/* Handles a change of this peer's member row. If another process with this id wrote it, that is either an earlier
+ * run unknown to a restored data directory, or a clone. In both cases the incarnation is raised, unless this process
+ * is the clone. The raise itself may prove that, so rows written by this process are checked too. */
 static void own_row(struct self *s, struct turn *t, const struct row *row)
 {
     struct member_row other;

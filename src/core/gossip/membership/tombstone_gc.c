@@ -18,10 +18,11 @@ void tombstone_gc_start(struct tombstone_gc *c, struct core *core, struct turn *
     *c = (struct tombstone_gc){.core = core,
                                .period_us = period_us ? period_us : TOMBSTONE_GC_PERIOD};
     if (read_row(t, &core->self, &own))
-        state_confirm(t->state, own.until_ms); /* a former run said so */
+        /* A previous run's confirmation still binds this peer. */
+        state_confirm(t->state, own.until_ms);
 }
 
-/* The end of the last period but one: what was deleted then has been under way for a period at least. */
+/* The start of the last full period. Earlier deletions have had at least one period to spread. */
 static int64_t until_ms(const struct tombstone_gc *c, const struct turn *t)
 {
     int64_t period_ms = c->period_us / KITH_MS;
@@ -49,7 +50,7 @@ static void write_row(const struct tombstone_gc *c, struct turn *t, const struct
     buf_deinit(&value);
 }
 
-/* Those that somebody found to be held by all. */
+/* The latest cutoff up to which any member has collected tombstones. */
 static int64_t collected_anywhere(const struct tombstone_gc *c, const struct turn *t)
 {
     int64_t latest_ms = 0;

@@ -16,22 +16,23 @@
  */
 #include "core/gossip/common/core.h"
 
-/* Tombstones stay for one to two of these when all members are there: far longer than any frame is under way. */
+/* With all members present, a tombstone stays for one to two periods: far longer than any frame is in flight. */
 #define TOMBSTONE_GC_PERIOD KITH_HOUR
-#define TOMBSTONE_GC_LOOKS  60 /* in a period */
-/* One that comes after it was collected, over a stale row that was under way even longer, is taken by that peer alone,
- * and the digests of the others' never match its own. It is dropped when nothing was collected for so many periods. */
+#define TOMBSTONE_GC_LOOKS  60 /* per period */
+/* A tombstone may arrive after its period was collected, to replace a stale row that was delayed even longer. Only
+ * that one peer accepts it, so its digest never matches the others'. Such tombstones are dropped once nothing has
+ * been collected for this many periods. */
 #define TOMBSTONE_GC_LATE 2
-/* After tombstones that came late, as from a host that was away or whose clock was behind, none is confirmed for this
- * part of a period: their rows may be under way still. */
+/* After late tombstones arrive (from a host that was away, or whose clock was behind), nothing is confirmed for the
+ * period divided by this value: their rows may still be in flight. */
 #define TOMBSTONE_GC_QUIET 6
 
 struct tombstone_gc {
     struct core *core;
     kith_time period_us;
     kith_time look_us;
-    kith_time quiet_us; /* until then nothing is confirmed */
-    uint64_t late;      /* state_late_tombstones() by now */
+    kith_time quiet_us; /* nothing is confirmed before this time */
+    uint64_t late;      /* the last value of state_late_tombstones() */
 };
 
 /* period_us: 0 for the default. */

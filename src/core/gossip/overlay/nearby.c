@@ -9,7 +9,7 @@ static struct nearby_entry *find(struct nearby *n, const struct ulid *id)
     return NULL;
 }
 
-/* A free place, or that of the farthest if this one is better: unknown ones may be. */
+/* Returns a free entry, or else the farthest if the new candidate is nearer or unmeasured. NULL otherwise. */
 static struct nearby_entry *place_for(struct nearby *n, kith_time rtt_us)
 {
     struct nearby_entry *farthest = NULL;

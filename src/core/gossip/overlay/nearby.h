@@ -10,32 +10,32 @@
 #include <stdbool.h>
 
 #define NEARBY_MAX 32
-/* One that did not answer so many pings is forgotten. */
+/* A candidate is dropped after this many unanswered pings. */
 #define NEARBY_PINGS_MAX 4
 
 struct nearby_entry {
     struct ulid id;      /* zero: free */
     kith_time rtt_us;    /* the smallest; 0: not measured */
-    kith_time not_until; /* it refused, or was asked just now */
+    kith_time not_until; /* no link request before this time, after a recent one */
     uint32_t pings;
 };
 
-struct nearby { /* a zeroed one is valid and empty */
+struct nearby { /* valid and empty when zeroed */
     struct nearby_entry entries[NEARBY_MAX];
 };
 
-/* Heard of (rtt_us 0), or measured. */
+/* Adds or updates a candidate. rtt_us is 0 if it was not measured. */
 void nearby_learn(struct nearby *n, const struct ulid *id, kith_time rtt_us);
-/* It was measured, and still is a candidate. */
+/* Whether `id` is a candidate with a measured round trip. */
 bool nearby_knows(const struct nearby *n, const struct ulid *id);
 void nearby_forget(struct nearby *n, const struct ulid *id);
-/* Not to be asked before. */
+/* Excludes the candidate from nearby_best() until the given time. */
 void nearby_not_until(struct nearby *n, const struct ulid *id, kith_time until_us);
 
-/* The nearest that is measured and none of these; NULL: there is none. */
+/* Returns the nearest measured candidate that is not in `except`, or NULL. */
 const struct nearby_entry *nearby_best(const struct nearby *n, const struct ulid *except,
                                        size_t except_n, kith_time now_us);
-/* One that is not measured and none of these, to be pinged now: counted. NULL: there is none. */
+/* Returns an unmeasured candidate that is not in `except`, or NULL. Counts a ping, which the caller must send. */
 const struct nearby_entry *nearby_to_measure(struct nearby *n, const struct ulid *except,
                                              size_t except_n);
 

@@ -5,13 +5,13 @@
 
 #include <assert.h>
 
-/* While links are lacking, and at first, it looks each second. */
+/* The tick interval during the warmup, and while links are missing. */
 #define TICK KITH_SEC
-/* Pings without a sign of life after which a link ends. */
+/* A link is closed after this many ping rounds without a frame from the neighbour. */
 #define PINGS_MAX 3
-/* Fewer round trips may all have been delayed. */
+/* With fewer RTT samples, all of them may have been delayed. */
 #define TRIPS_BEFORE_SKIP 3
-/* Whoever refused a near place is asked again then. */
+/* Delay before a near link is requested from the same candidate again. */
 #define REFUSED_FOR KITH_MIN
 
 void neighbours_init(struct neighbours *n, struct core *core)
@@ -19,7 +19,7 @@ void neighbours_init(struct neighbours *n, struct core *core)
     *n = (struct neighbours){.core = core, .tick_us = KITH_NEVER, .latest_us = KITH_NEVER};
 }
 
-/* The peer is woken then, at the latest. */
+/* Schedules a tick no later than at_us, without slack. */
 static void neighbours_look_by(struct neighbours *n, kith_time at_us)
 {
     n->tick_us = kith_time_min(n->tick_us, at_us);
@@ -108,12 +108,12 @@ void neighbours_add(struct neighbours *n, struct turn *t, const struct ulid *id,
     n->core->counts.links_made++;
 }
 
-/* Takes it out; `end` tells it, too. */
+/* Frees the slot. Unlike close_link(), it does not notify the neighbour. */
 static void neighbours_empty(struct neighbours *n, int slot)
 {
     assert(slot >= 0);
     if (n->made & 1u << slot)
-        n->made &= ~(1u << slot); /* nobody heard of it */
+        n->made &= ~(1u << slot); /* the addition was never reported */
     else {
         n->former[slot] = n->slots[slot].id;
         n->ended |= 1u << slot;
@@ -121,7 +121,7 @@ static void neighbours_empty(struct neighbours *n, int slot)
     n->slots[slot] = (struct neighbour){0};
     n->core->counts.neighbours--;
     n->core->counts.links_ended++;
-    neighbours_look_by(n, 0); /* for another */
+    neighbours_look_by(n, 0); /* find a replacement */
 }
 
 void neighbours_take_changes(struct neighbours *n, uint32_t *ret_ended, uint32_t *ret_made)
@@ -131,7 +131,7 @@ void neighbours_take_changes(struct neighbours *n, uint32_t *ret_ended, uint32_t
     n->ended = n->made = 0;
 }
 
-/* ---- frames out ---- */
+/* ---- sending ---- */
 
 static void send_to(const struct neighbours *n, struct turn *t, const struct ulid *id,
                     enum wire_kind kind, struct bytes payload)
@@ -179,7 +179,7 @@ static void ping(const struct neighbours *n, struct turn *t, const struct ulid *
     buf_deinit(&payload);
 }
 
-/* NULL. */
+/* Returns the pending request to `id`, or NULL. A zero id finds a free entry. */
 static struct link_request *neighbours_asked(struct neighbours *n, const struct ulid *id)
 {
     assert(n); /* clang-tidy would take a NULL result for the address of a member of NULL */
@@ -205,9 +205,9 @@ static void ask(struct neighbours *n, struct turn *t, const struct ulid *id, boo
     buf_deinit(&payload);
 }
 
-/* ---- choosing ---- */
+/* ---- choosing neighbours ---- */
 
-/* Neighbours, those asked, and this peer: whoever is not to be asked now. */
+/* Lists the ids that must not get a link request: this peer, its neighbours, and those with a pending request. */
 static size_t taken(const struct neighbours *n,
                     struct ulid ret[NEIGHBOURS_MAX + NEIGHBOURS_ASKS + 1])
 {
@@ -233,7 +233,7 @@ static bool among(const struct ulid *ids, size_t count, const struct ulid *id)
     return false;
 }
 
-/* A live member that is neither neighbour nor asked. NULL: none was drawn. */
+/* Picks a random live member without a link or a pending request. NULL if a few attempts find none. */
 static const struct member *draw(const struct neighbours *n, struct turn *t)
 {
     struct ulid not [NEIGHBOURS_MAX + NEIGHBOURS_ASKS + 1];
@@ -266,7 +266,7 @@ static bool is_young(const struct neighbours *n, const struct turn *t)
     return t->now_us - n->started_us < NEIGHBOURS_YOUNG;
 }
 
-/* Of the random ones; -1: none. */
+/* The slot of the nearest random neighbour, or -1. */
 static int nearest_random(const struct neighbours *n)
 {
     int best = -1;
@@ -300,8 +300,8 @@ static void fill_near(struct neighbours *n, struct turn *t)
 static void fill(struct neighbours *n, struct turn *t)
 {
     fill_near(n, t);
-    /* While nobody near is known, random ones keep the places. Half of those that lack are asked: when all
-     * look at once, the others ask this peer. */
+    /* Random neighbours fill the slots until near ones are known. Request only half of the missing links: when all
+     * peers search at the same time, incoming requests supply the rest. */
     size_t have = neighbours_count(n) + count_asks(n, true) + count_asks(n, false),
            asks = have < NEIGHBOURS_WANTED ? (NEIGHBOURS_WANTED - have + 1) / 2 : 0;
     for (; asks > 0; asks--) {
@@ -311,7 +311,7 @@ static void fill(struct neighbours *n, struct turn *t)
     }
 }
 
-/* Of the near ones; -1: none. */
+/* The slot of the farthest near neighbour, or -1. */
 static int neighbours_farthest(const struct neighbours *n)
 {
     int worst = -1;
@@ -328,7 +328,7 @@ static bool is_in_use(const struct neighbours *n, int slot)
     return (n->in_use & 1u << slot) != 0;
 }
 
-/* One of the others, if possible not in use; -1: there is none. */
+/* Picks the slot of a random (not near) neighbour, preferably an idle one. -1 if there is none. */
 static int neighbours_random(const struct neighbours *n, struct turn *t)
 {
     int random[NEIGHBOURS_MAX], count = 0, idle = 0; /* idle ones first */
@@ -360,7 +360,7 @@ void neighbours_settle(struct neighbours *n, struct turn *t)
         neighbours_end(n, t, neighbours_random(n, t));
 }
 
-/* One of the random ones may be near; one of the near ones may have moved away. */
+/* Requests a link to the best candidate if it is clearly nearer than the farthest near neighbour. */
 static void exchange(struct neighbours *n, struct turn *t)
 {
     int worst = neighbours_farthest(n);
@@ -387,7 +387,7 @@ static void explore(struct neighbours *n, struct turn *t)
     exchange(n, t);
 }
 
-/* ---- the rest of the world ---- */
+/* ---- events and timers ---- */
 
 void neighbours_start(struct neighbours *n, struct turn *t)
 {
@@ -480,7 +480,7 @@ static void ping_all(struct neighbours *n, struct turn *t)
     }
 }
 
-/* Early ones fill and look each second, later ones when they ping. */
+/* Ticks about once a second during the warmup or while links are missing, and otherwise only to ping and explore. */
 static void set_tick(struct neighbours *n, struct turn *t)
 {
     bool busy = neighbours_count(n) < NEIGHBOURS_WANTED || is_young(n, t);
@@ -509,7 +509,7 @@ void neighbours_time(struct neighbours *n, struct turn *t)
     if (t->now_us >= n->explore_us) {
         kith_time every_us = is_young(n, t) ? NEIGHBOURS_EXPLORE_YOUNG : NEIGHBOURS_EXPLORE;
         explore(n, t);
-        neighbours_settle(n, t); /* those that needed more links than it wants have found others */
+        neighbours_settle(n, t); /* peers that needed the surplus links have found others by now */
         n->explore_us =
             t->now_us + every_us * 3 / 4 + (kith_time)rng_below(t->rng, (uint64_t)every_us / 2);
     }
@@ -521,9 +521,9 @@ kith_time neighbours_deadline(const struct neighbours *n)
     return n->on && !n->core->leaving ? n->latest_us : KITH_NEVER;
 }
 
-/* Two digests that differ are looked at again so soon: rows on their way have arrived by then. */
+/* Delay before differing digests are compared again. Rows in flight have arrived by then. */
 #define LOOK_AGAIN (1500 * KITH_MS)
-/* Differing for so many answers in a row they repair even though they are not quiet. */
+/* After this many consecutive mismatches, anti-entropy runs even if the digests are still changing. */
 #define DIFFERED_MAX 8
 
 /* ---- requests ---- */
@@ -638,7 +638,7 @@ static void take_ping(struct neighbours *n, struct turn *t, const struct incomin
     }
     int slot = neighbours_slot(n, &in->who.id);
     if (slot >= 0 && !p.linked && t->now_us - n->slots[slot].since_us > ask_timeout(n))
-        neighbours_empty(n, slot); /* it does not hold this peer for one */
+        neighbours_empty(n, slot); /* the other side does not have the link */
     else if (slot >= 0)
         n->slots[slot].route = in->route;
     for (int i = 0; i < NEIGHBOURS_MAX && pong.near_n < LINK_PONG_NEAR_MAX_ITEMS; i++) {
@@ -654,12 +654,12 @@ static void take_ping(struct neighbours *n, struct turn *t, const struct incomin
     buf_deinit(&payload);
 }
 
-/* Two that have been quiet between two answers and differ miss something of each other. */
+/* If the digests differ and neither has changed since the last pong, rows are missing: run anti-entropy. */
 static void compare_digests(struct neighbours *n, struct turn *t, struct neighbour *s,
                             uint64_t there)
 {
     uint64_t here = state_digest(t->state);
-    /* In a surge they differ by what is on its way. Only the regular pings count then. */
+    /* During a surge of writes, rows in flight explain the difference. Only the regular pings count then. */
     bool surging = core_is_surging(n->core, t->now_us);
     bool quiet = !surging && here == s->digest_here && there == s->digest_there;
     s->digest_here = here;

@@ -16,7 +16,7 @@ static bool among(const struct ulid *ids, size_t count, const struct ulid *id)
     return false;
 }
 
-/* The nearest of some, by their places. */
+/* Adds the nearest member of a random sample, by coordinates, as a candidate. */
 static void draw(struct nearby *n, const struct core *core, struct turn *t,
                  const struct ulid *except, size_t except_n, kith_time far_us)
 {

@@ -2,7 +2,7 @@
 #define KITH_GOSSIP_SCOUT_H
 /*
  * Searches for candidates for the near neighbours (neighbours.h). The failure detector's measurements are free. Two
- * other kinds of member are worth a ping each: the nearest by coordinates (coordinates.h) of SCOUT_DRAWN random
+ * other kinds of member are worth a ping each: the nearest by coordinates (coordinates.h) of SCOUT_SAMPLE_SIZE random
  * members, and the near neighbours of near neighbours (T-Man, Jelasity, 2005).
  *
  * A ping opens a connection, so each search sends at most one, and none to a member whose coordinates are too far away
@@ -13,12 +13,12 @@
 
 #define SCOUT_DRAWN 32
 
-/* Nearer by a fifth, and by 2 ms: round trips in one data center differ by that much with the load of the hosts.
- * Nobody is nearer than one that is not measured, 0. */
+/* True if rtt_us is lower by more than 20 % and 2 ms: round trips in one data center vary that much with load. False
+ * if either value is 0 (not measured). */
 bool scout_nearer(kith_time rtt_us, kith_time than_us);
 
-/* Whom to ping now to measure it: none of `except`, and by all that is known nearer than far_us. NULL: nobody.
- * Borrowed until `n` changes. */
+/* Returns the next candidate to ping, or NULL. It is not in `except`, and its estimated round trip, if known, is
+ * clearly below far_us. The result is valid until `n` changes. */
 const struct ulid *scout_look(struct nearby *n, const struct core *core, struct turn *t,
                               const struct ulid *except, size_t except_n, kith_time far_us);
 

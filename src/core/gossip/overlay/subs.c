@@ -6,7 +6,7 @@
 struct sub {
     struct ulid id;
     struct bytes uri;    /* owned */
-    kith_time off_at_us; /* KITH_NEVER: wanted */
+    kith_time off_at_us; /* KITH_NEVER unless it is lingering */
     TREE_ENTRY(sub) by_id;
     TREE_ENTRY(sub) by_uri;
 };
@@ -28,7 +28,7 @@ struct subs {
     struct core *core;
     struct sub_tree ids;
     struct uri_tree uris;
-    kith_time next_off_us; /* no subscription ends before */
+    kith_time next_off_us; /* lower bound of all `expires_us` */
 };
 
 struct subs *subs_new(struct core *core)
@@ -79,7 +79,7 @@ static void subscribe(struct subs *s, struct turn *t, const struct ulid *id, str
 {
     struct sub *former = find_uri(s, uri);
     if (former)
-        drop(s, former); /* its address went to another: the connection stays */
+        drop(s, former); /* another member took over the address: keep the connection */
     else
         effect_subscribe(t->out, uri, true);
     struct sub *sub = mem_alloc(sizeof(*sub));

@@ -11,14 +11,14 @@ struct subs;
 struct subs *subs_new(struct core *core);
 void subs_free(struct subs *s);
 
-/* Subscribes to this member, at the address it tells now. Nothing happens while it tells none. */
+/* Subscribes to the member's current PUB address, if it advertises one. */
 void subs_want(struct subs *s, struct turn *t, const struct ulid *id);
-/* Not wanted any more: ends at this time unless it is wanted again. A later call does not put it off. */
+/* Ends the subscription at until_us, unless subs_subscribe() renews it. Later calls cannot extend the time. */
 void subs_linger(struct subs *s, const struct ulid *id, kith_time until_us);
-/* Lets all that are not among these linger. */
+/* Applies subs_linger() to all subscriptions except those of `ids`. */
 void subs_only(struct subs *s, const struct ulid *ids, size_t n, kith_time until_us);
 
-/* Whose PUB this is; NULL: none that is subscribed to. */
+/* Returns the member that owns this PUB address, or NULL if it is not subscribed to. */
 const struct ulid *subs_whose(const struct subs *s, struct bytes pub_uri);
 
 void subs_time(struct subs *s, struct turn *t);

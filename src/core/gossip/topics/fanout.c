@@ -1,6 +1,6 @@
 #include "core/gossip/topics/fanout.h"
 
-struct ring { /* a stretch of the sorted list, which goes on at its beginning */
+struct ring { /* a range of the sorted list, which may wrap around */
     const struct ulid *peers;
     size_t n, from, count;
 };
@@ -10,7 +10,6 @@ static const struct ulid *at(const struct ring *r, size_t i)
     return &r->peers[(r->from + i) % r->n];
 }
 
-/* How many of the peers are below the id, or also equal to it. */
 static size_t below(const struct ulid *peers, size_t n, const struct ulid *id, bool or_equal)
 {
     size_t low = 0;
@@ -33,7 +32,7 @@ static struct ring between(const struct ulid *peers, size_t n, const struct ulid
     return (struct ring){peers, n, from, count};
 }
 
-/* The part from..to of the ring; what follows it begins at `before`. */
+/* Writes the recipients for positions [from, to) of the range. `before` is the id at which the next part begins. */
 static size_t part(const struct ring *r, size_t from, size_t to, const struct ulid *before,
                    const struct fanout_plan *plan, struct fanout *ret)
 {

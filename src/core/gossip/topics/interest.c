@@ -9,7 +9,7 @@
 struct shared { /* a pattern, and the nodes that have it */
     struct bytes text;
     struct pattern pattern;
-    struct ulid *nodes; /* rising */
+    struct ulid *nodes; /* sorted */
     size_t nodes_n;
     TREE_ENTRY(shared) by_text;
 };
@@ -21,18 +21,18 @@ struct node {
     TREE_ENTRY(node) by_id;
 };
 
-struct known { /* the answer for a topic */
+struct known { /* a cached result of interest_peers() */
     struct bytes text;
-    bool abroad; /* of another cluster */
+    bool abroad; /* the topic is from another cluster */
     struct ulid *peers;
     size_t peers_n;
     uint64_t used;
     TREE_ENTRY(known) by_text;
 };
 
-struct want { /* a pattern of its own row */
+struct want { /* a pattern in this peer's row */
     struct bytes text;
-    kith_time until_us; /* KITH_NEVER: somebody wants it */
+    kith_time until_us; /* KITH_NEVER while it has a subscriber */
 };
 
 static int compare_shared(const struct shared *a, const struct shared *b)
@@ -85,7 +85,7 @@ struct interest *interest_new(struct core *core)
     return in;
 }
 
-/* ---- kept answers ---- */
+/* ---- the result cache ---- */
 
 static void forget_topic(struct interest *in, struct known *k)
 {
@@ -118,7 +118,6 @@ static void make_room(struct interest *in)
 
 /* ---- the index ---- */
 
-/* Where the id is, or would stand. */
 static size_t place(const struct ulid *ids, size_t n, const struct ulid *id)
 {
     size_t low = 0;
@@ -154,7 +153,7 @@ static void shared_remove(struct interest *in, struct shared *s, const struct ul
     mem_free(s);
 }
 
-/* NULL: it is no pattern; whoever wrote it is of another version. */
+/* Finds or creates the entry. NULL if the pattern does not parse, as when another version wrote it. */
 static struct shared *shared_get(struct interest *in, struct bytes text)
 {
     struct shared search = {.text = text};
@@ -212,7 +211,7 @@ void interest_row(struct interest *in, const struct row *row)
     struct ulid id;
     memcpy(id.b, row->key.data, sizeof(id.b));
     if (row->value.len > 0)
-        (void)interest_row_decode(&value, row->value, &mem, &err); /* checked by the state */
+        (void)interest_row_decode(&value, row->value, &mem, &err); /* validated by core/state */
     struct node *n = node_get(in, &id);
     node_clear(in, n);
     for (uint32_t i = 0; i < value.patterns_n; i++) {
@@ -245,9 +244,9 @@ void interest_free(struct interest *in)
     mem_free(in);
 }
 
-/* ---- who ---- */
+/* ---- matching ---- */
 
-/* Two rising lists into one, in *ret of `n`; what both have once. */
+/* Merges the sorted list `more` into the sorted list *ret of length *n, without duplicates. */
 static void unite(struct ulid **ret, size_t *n, const struct ulid *more, size_t more_n)
 {
     size_t a = 0, b = 0, count = 0;
@@ -304,9 +303,9 @@ size_t interest_peers(struct interest *in, struct bytes text, const struct topic
     return k->peers_n;
 }
 
-/* ---- its own row ---- */
+/* ---- this peer's row ---- */
 
-/* Where the text is among the wants, or would stand. */
+/* The index of the pattern in `own`, or its insertion point. */
 static size_t want_place(const struct interest *in, struct bytes text)
 {
     size_t i = 0;
@@ -315,7 +314,7 @@ static size_t want_place(const struct interest *in, struct bytes text)
     return i;
 }
 
-/* True: it is a new one. */
+/* Returns true if the pattern is new. */
 static bool want_one(struct interest *in, struct bytes text)
 {
     size_t at = want_place(in, text);
@@ -362,7 +361,7 @@ static void drop_unwanted(struct interest *in, kith_time now_us)
     in->wants_n = n;
 }
 
-/* When a pattern that nobody wants any more is to go. */
+/* When the next unused pattern expires. */
 static kith_time next_drop(const struct interest *in)
 {
     kith_time at_us = KITH_NEVER;
@@ -371,7 +370,7 @@ static kith_time next_drop(const struct interest *in)
     return at_us;
 }
 
-/* Messages of other clusters, perhaps. */
+/* Whether any local pattern may match messages from other clusters (TOPIC@CLUSTER). */
 static bool wants_abroad(const struct interest *in)
 {
     size_t i = 0;

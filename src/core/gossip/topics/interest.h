@@ -13,27 +13,27 @@
 #include "lib/base/pattern.h"
 
 #define INTEREST_PATTERNS_MAX INTEREST_ROW_PATTERNS_MAX_ITEMS
-#define INTEREST_EVERY        KITH_SEC       /* between two writes of its own row */
-#define INTEREST_LINGER       (5 * KITH_SEC) /* a pattern without subscribers */
-#define INTEREST_TOPICS_MAX   128 /* kept answers; beyond it the one used longest ago goes */
+#define INTEREST_EVERY        KITH_SEC       /* between writes of this peer's row */
+#define INTEREST_LINGER       (5 * KITH_SEC) /* for a pattern without subscribers */
+#define INTEREST_TOPICS_MAX   128            /* size of the LRU cache of results */
 
 struct interest;
 
 struct interest *interest_new(struct core *core);
 void interest_free(struct interest *in);
 
-/* A row of the table as the state holds it now; a tombstone when it is gone. */
+/* Updates the index from a row of the table, which may be a tombstone. */
 void interest_row(struct interest *in, const struct row *row);
-/* Some member died, left or came back. */
+/* Call it when a member has died, left or returned. */
 void interest_members_changed(struct interest *in);
 
-/* Live peers other than this one that have a subscriber of the topic, by rising id. Borrowed until the next
- * call of any function here. `text` is what `topic` was split from. */
+/* Returns the other live peers that have a subscriber of the topic, sorted by id. *ret is valid until the next call
+ * into this module. `topic` is the parsed form of `text`. */
 size_t interest_peers(struct interest *in, struct bytes text, const struct topic *topic,
                       const struct ulid **ret);
 
-/* What subscribers here want, all of it: any order, repeated ones count once. More than INTEREST_PATTERNS_MAX
- * become `#`, for then this peer gets everything, and still each subscriber only what it asked for. */
+/* Replaces the set of local patterns. Order and duplicates do not matter. More than INTEREST_PATTERNS_MAX are
+ * advertised as `#`: this peer then receives all messages, and filters them for its subscribers. */
 void interest_want(struct interest *in, struct turn *t, const struct bytes *patterns, size_t n);
 
 void interest_time(struct interest *in, struct turn *t);

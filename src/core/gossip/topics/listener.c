@@ -3,7 +3,7 @@
 #include "lib/base/mem.h"
 #include "lib/base/tree.h"
 
-struct letter { /* a message that waits; fields point behind it */
+struct letter { /* `message` points into `mem` */
     struct letter *next;
     struct topic_delivery message;
     size_t bytes;
@@ -17,14 +17,14 @@ struct listener {
     struct bytes texts[LISTENER_PATTERNS];
     struct pattern patterns[LISTENER_PATTERNS];
     uint32_t patterns_n;
-    bool for_bus; /* what came from the message bus is not sent back */
+    bool for_bus; /* messages from the message bus are not echoed to this subscriber */
     kith_time until_us, lease_us;
     struct letter *head, **end;
     uint32_t waiting;
     size_t waiting_bytes;
     uint64_t sent, taken; /* messages */
     uint64_t sent_bytes, taken_bytes;
-    uint32_t sizes[LISTENER_WINDOW]; /* of what is on its way, by number sent */
+    uint32_t sizes[LISTENER_WINDOW]; /* of unacknowledged messages, a ring buffer */
     uint64_t dropped;
     TREE_ENTRY(listener) by_id;
 };
@@ -43,7 +43,7 @@ struct listeners {
     uint64_t dropped;
     kith_time next_end_us;
     bool changed;
-    bool pending; /* some queue may have what its window lets through */
+    bool pending; /* a queue may have messages that can be sent */
 };
 
 struct listeners *listeners_new(void)
@@ -97,7 +97,7 @@ static struct listener *find(struct listeners *l, const struct ulid *client, uin
     return TREE_FIND(listener_tree, &l->tree, &search);
 }
 
-/* ---- they come and go ---- */
+/* ---- subscribing ---- */
 
 static const char *problem(const struct subscribe *s)
 {
@@ -126,7 +126,7 @@ static void set_patterns(struct listeners *l, struct listener *r, const struct s
     for (uint32_t i = 0; i < s->patterns_n; i++) {
         struct bytes text = s->patterns[i];
         r->texts[i] = bytes_of(mem_copy(text.data, text.len), text.len);
-        (void)pattern_parse(&r->patterns[i], text); /* problem() has seen it */
+        (void)pattern_parse(&r->patterns[i], text); /* already validated */
     }
     r->patterns_n = s->patterns_n;
     l->changed = true;
@@ -191,7 +191,7 @@ void listeners_taken(struct listeners *l, struct turn *t, const struct ulid *cli
         return;
     while (r->taken < taken->count && r->taken < r->sent)
         r->taken_bytes += r->sizes[r->taken++ % LISTENER_WINDOW];
-    r->until_us = t->now_us + r->lease_us; /* it lives */
+    r->until_us = t->now_us + r->lease_us; /* an acknowledgement renews the lease */
     l->pending = true;
 }
 
@@ -253,7 +253,7 @@ static bool window_open(const struct listener *r)
            r->sent_bytes - r->taken_bytes < LISTENER_WINDOW_BYTES;
 }
 
-/* One delivery: as many as fit. */
+/* Sends one delivery frame with as many messages as fit. */
 static void send(struct listener *r, struct turn *t)
 {
     struct topic_delivery messages[LISTENER_FRAME];
@@ -289,7 +289,7 @@ void listeners_flush(struct listeners *l, struct turn *t)
     }
 }
 
-/* ---- all of them ---- */
+/* ---- queries and timers ---- */
 
 size_t listeners_patterns(const struct listeners *l, struct arena *mem, const struct bytes **ret)
 {

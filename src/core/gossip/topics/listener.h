@@ -16,11 +16,11 @@
 #define LISTENER_LEASE         (10 * KITH_SEC)
 #define LISTENER_LEASE_MIN     KITH_SEC
 #define LISTENER_LEASE_MAX     (60 * KITH_SEC)
-#define LISTENER_WINDOW        1024 /* messages sent and not confirmed */
+#define LISTENER_WINDOW        1024 /* unacknowledged messages */
 #define LISTENER_WINDOW_BYTES  (1u << 20)
-#define LISTENER_WAITING       4096 /* messages that wait for the window */
+#define LISTENER_WAITING       4096 /* messages queued behind a full window */
 #define LISTENER_WAITING_BYTES (4u << 20)
-#define LISTENER_FRAME         128 /* messages in one delivery, */
+#define LISTENER_FRAME         128 /* messages in one delivery */
 #define LISTENER_FRAME_BYTES   (256u << 10)
 
 struct listeners;
@@ -30,35 +30,35 @@ void listeners_free(struct listeners *l);
 
 enum listeners_result { LISTENERS_DONE, LISTENERS_FULL, LISTENERS_BAD_PATTERN };
 
-/* A new one, or the same again: its lease begins again and its patterns are these. *ret_lease_ms: as granted.
- * LISTENERS_BAD_PATTERN: *ret_why is static. */
+/* Creates a subscription, or renews its lease and replaces its patterns. *ret_lease_ms is the granted lease. With
+ * LISTENERS_BAD_PATTERN, *ret_why is a static error message. */
 enum listeners_result listeners_subscribe(struct listeners *l, struct turn *t,
                                           const struct incoming *in, const struct subscribe *s,
                                           uint32_t *ret_lease_ms, const char **ret_why);
 void listeners_unsubscribe(struct listeners *l, const struct ulid *client, uint64_t number);
-/* The client has taken so many: the window moves. */
+/* Applies a client's cumulative acknowledgement (message `taken`), which advances the window. */
 void listeners_taken(struct listeners *l, struct turn *t, const struct ulid *client,
                      const struct taken *taken);
 
-/* Messages subscribe, taken and unsubscribe of clients (listener_requests.c). False: another kind. */
+/* Handles subscribe, taken and unsubscribe (listener_requests.c). Returns false for other message kinds. */
 bool listeners_request(struct listeners *l, struct turn *t, const struct incoming *in);
 
-/* Queues the message for all whose patterns match. Returns for how many. */
+/* Queues the message for each matching subscription, and returns their number. */
 uint32_t listeners_offer(struct listeners *l, const struct topic *topic,
                          const struct topic_delivery *message);
-/* How many would get a message of this topic. */
+/* The number of subscriptions that match the topic. */
 uint32_t listeners_count(const struct listeners *l, const struct topic *topic);
-/* Sends what the windows let through. At the end of each step. */
+/* Sends queued messages as far as the windows allow. Call it at the end of each step. */
 void listeners_flush(struct listeners *l, struct turn *t);
 
-/* The patterns of all, with repetitions, in mem. */
+/* Lists the patterns of all subscriptions, with duplicates. The array is allocated in `mem`. */
 size_t listeners_patterns(const struct listeners *l, struct arena *mem, const struct bytes **ret);
-/* Whether patterns came or went since the last call. */
+/* Whether the patterns have changed since the last call. */
 bool listeners_changed(struct listeners *l);
 size_t listeners_number(const struct listeners *l);
 uint64_t listeners_dropped(const struct listeners *l); /* messages, since start */
 
-void listeners_time(struct listeners *l, struct turn *t); /* leases end */
+void listeners_time(struct listeners *l, struct turn *t); /* expires leases */
 kith_time listeners_deadline(const struct listeners *l);
 
 #endif

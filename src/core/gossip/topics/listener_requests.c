@@ -1,4 +1,4 @@
-/* What clients ask of their subscriptions, and what they are answered. */
+/* Decodes clients' subscription requests and sends the responses. */
 #include "core/gossip/topics/listener.h"
 
 static void bad_request(struct turn *t, const struct incoming *in, const struct wire_error *err)

@@ -61,7 +61,7 @@ void meter_latency(struct meter_topic *t, int64_t latency_us)
         t->max_us = us;
 }
 
-/* A bucket's end is above what is in it. */
+/* Capped at the maximum, because a bucket's upper bound may exceed all samples. */
 static uint64_t quantile_us(const struct meter_topic *t, uint32_t permille)
 {
     uint64_t us = (uint64_t)histogram_quantile(&t->latency, permille);

@@ -23,11 +23,11 @@ struct meter;
 struct meter *meter_new(void);
 void meter_free(struct meter *m);
 
-/* Where to count for a topic; never NULL, stays as long as the meter. */
+/* Returns a topic's counters, never NULL. The meter owns them. */
 struct meter_topic *meter_get(struct meter *m, struct bytes topic);
-void meter_latency(struct meter_topic *t, int64_t latency_us); /* a negative one counts as none */
+void meter_latency(struct meter_topic *t, int64_t latency_us); /* negative values count as 0 */
 
-/* All topics that something was counted for, the rest last, in mem. */
+/* Lists all topics, with the overflow entry last. The array is allocated in `mem`. */
 uint32_t meter_read(const struct meter *m, struct arena *mem, const struct topic_info **ret);
 
 #endif

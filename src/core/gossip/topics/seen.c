@@ -8,7 +8,7 @@
 struct origin {
     struct ulid id, boot;
     uint64_t newest;                 /* sequence number; the window ends here */
-    uint64_t bits[SEEN_WINDOW / 64]; /* of seq at seq % SEEN_WINDOW */
+    uint64_t bits[SEEN_WINDOW / 64]; /* bitmap, indexed by seq % SEEN_WINDOW */
     struct token_bucket budget;
     uint64_t used;
     TREE_ENTRY(origin) by_id;
@@ -85,7 +85,7 @@ static uint64_t bit_of(uint64_t seq)
     return UINT64_C(1) << (seq % 64);
 }
 
-/* Moves the window's end to seq: what it newly covers was not seen. */
+/* Moves the window's end to seq, and marks the skipped numbers as unseen. */
 static void advance(struct origin *o, uint64_t seq)
 {
     if (seq - o->newest >= SEEN_WINDOW) {

@@ -11,7 +11,7 @@
 #include "lib/base/token_bucket.h"
 #include "lib/base/ulid.h"
 
-#define SEEN_WINDOW  8192 /* a second of the most that an origin may send, nearly */
+#define SEEN_WINDOW  8192 /* almost one second at an origin's maximum rate */
 #define SEEN_ORIGINS 1024 /* 1 KiB each */
 
 struct seen;
@@ -21,7 +21,7 @@ void seen_free(struct seen *s);
 
 enum seen_result { SEEN_NEW, SEEN_AGAIN, SEEN_STALE, SEEN_TOO_MANY };
 
-/* Counts the message as seen. SEEN_TOO_MANY: beyond this peer's budget for the origin. */
+/* Marks the message as seen. SEEN_TOO_MANY: the origin has exceeded the rate `per_origin`. */
 enum seen_result seen_take(struct seen *s, const struct ulid *origin, const struct ulid *boot,
                            uint64_t seq, struct token_rate per_origin, kith_time now_us);
 

@@ -12,7 +12,7 @@ uint32_t storm_cost(struct bytes topic, struct bytes payload)
     return (uint32_t)(topic.len + payload.len) + STORM_OVERHEAD_BYTES;
 }
 
-/* From the share's own half of the lane, or from what the other half has to spare. */
+/* Charges the share's own bucket, or else the other share's bucket while that stays half full. */
 static bool take_lane(struct storm *s, kith_time now_us, enum storm_share share, uint32_t cost)
 {
     enum storm_share other = share == STORM_OWN ? STORM_OTHERS : STORM_OWN;

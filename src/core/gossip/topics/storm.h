@@ -17,26 +17,27 @@
 #define STORM_ORIGIN_MESSAGES 10000u
 #define STORM_ORIGIN_BYTES    (4u << 20)
 #define STORM_LANE_BYTES      (16u << 20)
-/* What a message costs beyond its topic and payload: ids, its share of an envelope. */
+/* The cost of a message beyond its topic and payload: ids, and its part of an envelope. */
 #define STORM_OVERHEAD_BYTES 128u
 
 enum storm_share { STORM_OWN, STORM_OTHERS, STORM_SHARES };
 
-struct storm { /* a zeroed one has everything left */
+struct storm { /* all buckets are full when zeroed */
     struct token_bucket messages, bytes, lane[STORM_SHARES];
 };
 
-/* What a peer lets through of each other origin a second: somewhat more than that may send, for their seconds do
- * not begin together. */
+/* The rate that a receiver accepts from each origin. It is higher than the origin's own limit, because the two
+ * buckets are not synchronized. */
 extern const struct token_rate storm_others;
 
-/* Bytes that a message counts, per copy. */
+/* The bytes charged for one copy of a message. */
 uint32_t storm_cost(struct bytes topic, struct bytes payload);
 
-/* A message published here, `copies` of it leaving: takes all that it costs, or nothing and false. */
+/* Charges a locally published message that is sent as `copies` copies. If a limit is exceeded, charges nothing and
+ * returns false. */
 bool storm_publish(struct storm *s, kith_time now_us, enum topic_priority priority, uint32_t cost,
                    size_t copies);
-/* One of another origin that is passed on. */
+/* Likewise for a forwarded message, which counts only against the lane's limit. */
 bool storm_pass_on(struct storm *s, kith_time now_us, uint32_t cost, size_t copies);
 
 #endif

@@ -7,7 +7,7 @@
 #include <zstd.h>
 
 struct part {
-    size_t from, len; /* of the message, in `bytes` */
+    size_t from, len; /* the message's position in `bytes` */
     uint8_t hops;
     bool tree;
     struct ulid before;
@@ -19,8 +19,8 @@ struct topic_batching {
     uint32_t parts_n;
     struct buf bytes;
     kith_time due_us;  /* KITH_NEVER: empty */
-    kith_time sent_us; /* the last frame */
-    kith_time lane_us; /* the last one on the lane's own connection */
+    kith_time sent_us; /* time of the last frame */
+    kith_time lane_us; /* time of the last frame on the dedicated connection */
     TREE_ENTRY(topic_batching) by_to;
 };
 
@@ -35,7 +35,7 @@ struct replication {
     topic_batching_send *send;
     void *send_arg;
     struct topic_batching_tree tree;
-    kith_time due_us; /* of the earliest */
+    kith_time due_us; /* the earliest of all queues */
     kith_time tidy_us;
     struct topic_batching_counts counts;
 };
@@ -79,7 +79,7 @@ static struct topic_batching *get(struct replication *p, const struct ulid *to)
     return q;
 }
 
-/* ---- out ---- */
+/* ---- sending ---- */
 
 static void encode(const struct topic_batching *q, struct buf *ret)
 {
@@ -94,7 +94,7 @@ static void encode(const struct topic_batching *q, struct buf *ret)
     topic_batch_encode(ret, &(struct topic_batch){.items = items, .items_n = q->parts_n});
 }
 
-/* Replaces the payload by a smaller one that says the same, if there is one. */
+/* Compresses the payload in place, if that saves enough. */
 static void pack(struct replication *p, struct buf *payload)
 {
     size_t len = payload->len;
@@ -193,7 +193,7 @@ const struct topic_batching_counts *replication_counts(const struct replication 
     return &p->counts;
 }
 
-/* ---- in ---- */
+/* ---- receiving ---- */
 
 static int bad(struct topic_batch *ret, struct wire_error *err, const char *why)
 {

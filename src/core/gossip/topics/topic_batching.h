@@ -3,8 +3,8 @@
 /*
  * Batches the messages for one peer into frames. The first message to an idle peer is sent immediately. Messages that
  * follow within TOPIC_BATCHING_GAP wait for the rest of the gap, or until a frame is full. So a single event is not
- * delayed, and a flood takes few frames. A frame larger than TOPIC_BATCHING_PACK_FROM is compressed with zstd if that
- * saves at least a tenth.
+ * delayed, and a flood takes few frames. A frame of TOPIC_BATCHING_ZSTD_MIN bytes or more is compressed with zstd if
+ * that saves more than a ninth.
  *
  * No message is held longer than the gap, and at most one frame is held per destination.
  */
@@ -13,38 +13,39 @@
 #define TOPIC_BATCHING_GAP   (2 * KITH_MS)
 #define TOPIC_BATCHING_ITEMS 256
 #define TOPIC_BATCHING_BYTES                                                                       \
-    65536 /* of items; then it leaves: two of these stay below a topic_batch's bound */
+    65536 /* A batch is sent once its items reach this size. Twice this size still fits into a topic_batch. */
 #define TOPIC_BATCHING_PACK_FROM 1024
-#define TOPIC_BATCHING_LEVEL     1 /* of zstd: what costs least time */
-/* A connection that was used so lately stands: less than what the transport keeps an idle one for. An unused
- * destination is forgotten then. */
+#define TOPIC_BATCHING_LEVEL     1 /* zstd level, chosen for speed */
+/* A connection used within this time is still open, because the transport's idle timeout is longer. The queue of a
+ * destination that is idle for longer is freed. */
 #define TOPIC_BATCHING_WARM (15 * KITH_SEC)
 
 struct replication;
 
 struct topic_batching_counts {
-    uint64_t frames, messages, bytes; /* sent; bytes of payloads as they leave */
-    uint64_t packed, saved_bytes;     /* frames that zstd made smaller, and by how much */
+    uint64_t frames, messages, bytes; /* sent; payload bytes after compression */
+    uint64_t packed, saved_bytes;     /* compressed frames, and the bytes saved */
 };
 
-/* Sends an encoded topic_batch. Returns whether it went on the connection that this lane has for the purpose; `warm`:
- * one did within TOPIC_BATCHING_WARM. */
+/* Sends an encoded topic_batch. Returns whether it used the topic lane's dedicated connection. `warm`: that
+ * connection was used within TOPIC_BATCHING_WARM. */
 typedef bool topic_batching_send(void *arg, struct turn *t, const struct ulid *to,
                                  struct bytes batch, bool warm);
 
 struct replication *replication_new(topic_batching_send *send, void *arg);
 void replication_free(struct replication *p);
 
-/* Copies. `urgent`: leaves with the next flush, whatever the gap says. What fills a frame leaves at once. */
+/* Queues a copy of the item. An `urgent` item is sent by the next flush, regardless of the gap. A full batch is sent
+ * immediately. */
 void replication_add(struct replication *p, struct turn *t, const struct ulid *to,
                      const struct topic_item *item, bool urgent);
 
-/* Sends what is due. At the end of each step, and at the deadline. */
+/* Sends the batches that are due. Call it at the end of each step, and at the deadline. */
 void replication_flush(struct replication *p, struct turn *t);
 kith_time replication_deadline(const struct replication *p);
 const struct topic_batching_counts *replication_counts(const struct replication *p);
 
-/* The items of a topic_batch, unpacked if need be, in mem. 0, or WIRE_BAD and *err. */
+/* Decodes a topic_batch into `mem`, and decompresses it if necessary. Returns 0, or WIRE_BAD with *err set. */
 int topic_batching_open(struct topic_batch *ret, struct bytes payload, struct arena *mem,
                         struct wire_error *err);
 

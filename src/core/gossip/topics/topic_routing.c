@@ -3,12 +3,12 @@
 #include "lib/base/mem.h"
 #include "lib/base/token_bucket.h"
 
-/* The envelope of a frame, about. */
+/* Approximate size of a frame's envelope. */
 #define ENVELOPE_BYTES 90
 
 static const struct token_rate express_rate = {TOPIC_ROUTING_EXPRESS_BYTES,
                                                TOPIC_ROUTING_EXPRESS_BYTES};
-/* The destination that stands for all who hear its own PUB. */
+/* The zero id is the destination for all subscribers of this peer's PUB. */
 static const struct ulid everybody;
 
 struct topic_routing {
@@ -19,7 +19,7 @@ struct topic_routing {
     void *suspect_arg;
     struct replication *parcels;
     struct token_bucket express;
-    kith_time settled_us; /* all hear all PUBs from then on */
+    kith_time settled_us; /* all peers are subscribed to all PUBs by this time */
     struct topic_routing_counts counts;
 };
 
@@ -57,7 +57,8 @@ static void send_express(struct topic_routing *c, struct turn *t, const struct u
     buf_deinit(&payload);
 }
 
-/* Of full view; before it was left, what was meant for a PUB still goes to each. */
+/* Broadcasts in a full mesh. If the PUB cannot be used, or the overlay has changed since the batch was queued, sends
+ * it to each live member. */
 static bool send_everybody(struct topic_routing *c, struct turn *t, struct bytes batch, bool warm)
 {
     size_t others = core_others(c->core);
@@ -86,7 +87,7 @@ static bool send(void *arg, struct turn *t, const struct ulid *to, struct bytes 
     return true;
 }
 
-/* ---- life ---- */
+/* ---- lifecycle ---- */
 
 struct topic_routing *topic_routing_new(struct core *core, struct overlay *overlay,
                                         struct interest *interest, topic_routing_suspect *suspect,
@@ -113,12 +114,12 @@ void topic_routing_members_changed(struct topic_routing *c, kith_time now_us)
     c->settled_us = now_us + TOPIC_ROUTING_SETTLE;
 }
 
-/* ---- ways ---- */
+/* ---- routes ---- */
 
-struct peers { /* that have subscribers of a topic */
+struct peers { /* the peers with subscribers of a topic */
     const struct ulid *ids;
     size_t n;
-    bool steady; /* something is sent to them all the time, by many */
+    bool steady; /* many origins publish to the topic continuously */
 };
 
 static bool avoid(void *arg, const struct ulid *id)
@@ -127,7 +128,8 @@ static bool avoid(void *arg, const struct ulid *id)
     return c->suspect(c->suspect_arg, id);
 }
 
-/* To all who are next on the tree but `from`. False: there is no way to all. */
+/* Routes to all tree neighbours except `from`, or to the PUB in a full mesh. Returns false if a broadcast is not
+ * possible yet. */
 static bool to_all(struct topic_routing *c, kith_time now_us, const struct ulid *from, uint8_t hops,
                    struct route *ret)
 {
@@ -220,7 +222,7 @@ void topic_routing_send(struct topic_routing *c, struct turn *t, const struct ro
     }
 }
 
-/* ---- in, and time ---- */
+/* ---- receiving and timers ---- */
 
 int topic_routing_open(struct topic_batch *ret, const struct incoming *in, struct arena *mem,
                        struct wire_error *err)

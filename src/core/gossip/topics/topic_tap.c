@@ -23,7 +23,7 @@ bool topic_tap_want(struct topic_tap *e, const struct bytes *patterns, size_t n)
     if (n)
         e->patterns = mem_alloc(INTEREST_PATTERNS_MAX * sizeof(*e->patterns));
     for (size_t i = 0; i < n && i < INTEREST_PATTERNS_MAX; i++) {
-        (void)pattern_parse(&e->patterns[i], patterns[i]); /* it was seen to be one */
+        (void)pattern_parse(&e->patterns[i], patterns[i]); /* already validated */
         e->wants[e->wants_n++] =
             bytes_of(mem_copy(patterns[i].data, patterns[i].len), patterns[i].len);
     }

@@ -6,16 +6,16 @@
 #include "core/gossip/topics/topic_tap.h"
 #include "lib/base/mem.h"
 
-/* Of `kith info`, by name. */
+/* Counters that `kith info` shows under these names. */
 #define TOPICS_COUNTS(X)                                                                           \
     X(published)                                                                                   \
     X(dropped_at_origin) /* beyond the origin's or the lane's budget */                            \
-    X(received)          /* each message once */                                                   \
+    X(received)          /* without duplicates */                                                  \
     X(received_again)                                                                              \
-    X(received_stale)    /* of an earlier life of their origin */                                  \
-    X(received_too_many) /* beyond what an origin may send */                                      \
-    X(delivered)         /* to subscribers here */                                                 \
-    X(passed_on)         /* copies of others' messages */                                          \
+    X(received_stale)    /* from an earlier boot of the origin */                                  \
+    X(received_too_many) /* over the per-origin rate limit */                                      \
+    X(delivered)         /* to local subscribers */                                                \
+    X(passed_on)         /* forwarded copies */                                                    \
     X(not_passed_on)     /* beyond the lane's budget */                                            \
     X(hops_ended)                                                                                  \
     X(inbox_dropped)
@@ -36,7 +36,7 @@ struct topics {
     uint64_t seq;
     struct storm storm;
     struct topics_counts counts;
-    struct bytes wants[INTEREST_PATTERNS_MAX]; /* of this peer itself */
+    struct bytes wants[INTEREST_PATTERNS_MAX]; /* this peer's own subscriptions */
     size_t wants_n;
     struct arena inbox_mem;
     struct topics_note inbox[TOPICS_INBOX];
@@ -44,7 +44,7 @@ struct topics {
     struct topic_tap ear; /* for other clusters */
 };
 
-/* A message on its way through this peer. */
+/* A message that this peer is delivering or forwarding. */
 struct passing {
     struct topic_message message;
     struct bytes encoded;
@@ -184,7 +184,7 @@ bool topics_wanted(struct topics *tp, struct bytes topic)
             interest_peers(tp->interest, topic, &words, &peers) > 0);
 }
 
-/* ---- to subscribers here ---- */
+/* ---- local delivery ---- */
 
 static void deliver(struct topics *tp, struct turn *t, const struct passing *p)
 {
@@ -210,7 +210,7 @@ static void deliver(struct topics *tp, struct turn *t, const struct passing *p)
     tp->counts.delivered += n;
 }
 
-/* ---- on to others ---- */
+/* ---- forwarding ---- */
 
 static void send_on(struct topics *tp, struct turn *t, const struct passing *p,
                     const struct route *route)
@@ -234,7 +234,7 @@ static void pass_on(struct topics *tp, struct turn *t, const struct passing *p,
     tp->counts.passed_on += route.copies;
 }
 
-/* The end of everything that may have put messages into queues. */
+/* Call it after every operation that may have queued messages. */
 static void leave(struct topics *tp, struct turn *t)
 {
     topic_routing_flush(tp->topic_routing, t);
@@ -243,9 +243,9 @@ static void leave(struct topics *tp, struct turn *t)
         tell_interests(tp, t);
 }
 
-/* ---- published here ---- */
+/* ---- publishing ---- */
 
-/* One message, all but its payload and number set. */
+/* Assigns the sequence number, and delivers and sends the message. Returns false if it exceeds a rate limit. */
 static bool publish_one(struct topics *tp, struct turn *t, struct passing *p,
                         const struct route *route)
 {
@@ -298,7 +298,7 @@ struct topics_sent topics_publish(struct topics *tp, struct turn *t, const struc
     return sent;
 }
 
-/* ---- come from others ---- */
+/* ---- receiving ---- */
 
 static void refuse(struct topics *tp, struct turn *t, const struct incoming *in,
                    const struct wire_error *err)
@@ -328,7 +328,7 @@ static void take(struct topics *tp, struct turn *t, const struct incoming *in,
         deliver(tp, t, p);
         pass_on(tp, t, p, item, &in->who.id);
         break;
-    case SEEN_AGAIN: /* by another way, and perhaps with others to serve */
+    case SEEN_AGAIN: /* this copy took another path, and may carry another range to serve */
         tp->counts.received_again++;
         if (!item->tree)
             pass_on(tp, t, p, item, &in->who.id);

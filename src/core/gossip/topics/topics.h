@@ -11,58 +11,60 @@
 #include "core/gossip/topics/storm.h"
 #include "core/gossip/topics/topic_routing.h"
 
-#define TOPICS_INBOX 256 /* load reports for this peer itself, until topics_take() */
+#define TOPICS_INBOX 256 /* load reports buffered for topics_next_load_report() */
 
 struct topics;
 
-/* As topic_routing_new(). */
+/* The arguments are those of topic_routing_new(). */
 struct topics *topics_new(struct core *core, struct overlay *overlay,
                           topic_routing_suspect *suspect, void *arg);
 void topics_free(struct topics *tp);
 
-/* The cluster is known: its own interests are written from now on. */
+/* Starts to advertise this peer's patterns. Call it once this peer is a member. */
 void topics_enter(struct topics *tp, struct turn *t);
-void topics_row(struct topics *tp, const struct row *row); /* of table interest */
-/* Some member's row or life changed. */
+void topics_row(struct topics *tp, const struct row *row); /* for rows of table `interest` */
+/* Call it when a member's row or liveness has changed. */
 void topics_members_changed(struct topics *tp, kith_time now_us);
 
-/* topic_batch and topic_express. False: another kind. */
+/* Handles topic_batch and topic_express. Returns false for other message kinds. */
 bool topics_receive(struct topics *tp, struct turn *t, const struct incoming *in);
-/* publish, subscribe, taken and unsubscribe, of clients. False: another kind. */
+/* Handles the client requests publish, subscribe, taken (an acknowledgement) and unsubscribe. Returns false for
+ * other message kinds. */
 bool topics_request(struct topics *tp, struct turn *t, const struct incoming *in);
 
 struct topics_sent {
     uint32_t accepted, dropped, peers, local; /* as in message `published` */
 };
 
-/* Publishes for a part of this peer; `topic` is well-formed. */
+/* Publishes on behalf of a component of this peer. The topic must be well-formed. */
 struct topics_sent topics_publish(struct topics *tp, struct turn *t, const struct publish *publish);
-/* Patterns that this peer itself is interested in, beside its subscribers. Replaces what it wanted before. */
+/* Replaces the patterns to which this peer itself subscribes, in addition to those of its clients. */
 void topics_want(struct topics *tp, struct turn *t, const struct bytes *patterns, size_t n);
-/* A message on load/NAME that came from another peer, whoever here wanted it. */
+/* A message on load/NAME, whichever local subscription it was delivered for. */
 struct topics_note {
     struct ulid origin;
     struct bytes topic, payload;
 };
 
-/* The next one, borrowed until the next call. False: no more. Of a step TOPICS_INBOX are kept at most. */
+/* Pops the next report, which is valid until the next call. Returns false if there is none. At most TOPICS_INBOX are
+ * buffered per step. */
 bool topics_take(struct topics *tp, struct topics_note *ret);
-/* Patterns that it is to hear for other clusters, and the messages of this one that it heard so, borrowed until
- * they are forgotten (topic_tap.h). */
+/* The tap (topic_tap.h) captures this cluster's messages for other clusters. These functions set its patterns,
+ * borrow its messages, and clear them. */
 void topics_listen(struct topics *tp, struct turn *t, const struct bytes *patterns, size_t n);
 uint32_t topics_heard(const struct topics *tp, const struct topic_message **ret);
 void topics_forget(struct topics *tp);
-/* A message of another cluster: to whoever in this one wants TOPIC@CLUSTER, with the id that it has there, so that it
- * may come several times. */
+/* Delivers a message from another cluster to this cluster's subscribers of TOPIC@CLUSTER. It keeps its original id,
+ * so duplicates are harmless. */
 void topics_arrive(struct topics *tp, struct turn *t, const struct topic_message *message,
                    struct bytes cluster);
-/* Whether any live peer, or a subscriber here, wants the topic. */
+/* Whether the topic has a subscriber here or at any live peer. */
 bool topics_wanted(struct topics *tp, struct bytes topic);
 
 void topics_time(struct topics *tp, struct turn *t);
 kith_time topics_deadline(const struct topics *tp);
 
-/* Adds its counters ("topic....") and what is known of each topic. */
+/* Adds the "topic.*" counters and the per-topic metrics to `ret`. */
 void topics_info(const struct topics *tp, struct info *ret, struct arena *mem);
 
 #endif
