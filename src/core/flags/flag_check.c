@@ -41,7 +41,7 @@ static const char *check_trial(const struct flag_spec *spec)
         if (t->steps[i] <= (i ? t->steps[i - 1] : 0) || t->steps[i] > FLAG_PPM)
             return "shares must be above 0% and grow from step to step, such as 5%, 25%, 100%";
     }
-    /* An experiment may have one value twice: that shows how large differences are by chance. */
+    /* An experiment may repeat a value: such an A/A test shows the size of random differences. */
     if (!flag_is_experiment(spec) && bytes_equal(t->values[0].text, spec->value.text))
         return "the value to roll out is already the flag's value";
     return NULL;

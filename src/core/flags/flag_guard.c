@@ -1,13 +1,13 @@
 #include "core/flags/flag_guard.h"
 
-#define FRACTION  24                  /* bits of the logarithms */
-#define COUNT_MAX (UINT64_C(1) << 32) /* so that all products fit */
+#define FRACTION  24                  /* precision of the fixed-point logarithms */
+#define COUNT_MAX (UINT64_C(1) << 32) /* keeps all products within 64 bits */
 
 struct sample {
     uint64_t events, of;
 };
 
-/* Of x > 0, by squaring the mantissa once for each bit. */
+/* Fixed-point log2 of x > 0. Squares the mantissa once for each fractional bit. */
 static int64_t log2_fixed(uint64_t x)
 {
     int top = 63 - __builtin_clzll(x);

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-struct entry { /* of a set */
+struct entry { /* an element of a set */
     uint64_t hash, value;
 };
 
@@ -41,7 +41,7 @@ static void set_word(struct buf *out, uint64_t at, uint64_t word)
     memcpy(out->data + at * sizeof(word), &word, sizeof(word));
 }
 
-/* Returns its place. */
+/* Returns the value's offset in words. */
 static uint64_t add_value(struct buf *out, const struct flag_value *value)
 {
     uint64_t at = out->len / 8;
@@ -88,8 +88,8 @@ static bool is_for(const struct flag_rule *rule, struct bytes host)
     return rule->hosts_n == 0;
 }
 
-/* Its share is drawn by the flag's name and its own value: the same users stay in it when rules are put in another
- * order, and the shares of two rules have nothing to do with each other. */
+/* The salt for a rule's percentage is derived from the flag's name and the rule's value. So reordering rules keeps
+ * the same users, and rules with different values select users independently. */
 static void fill_rule(struct buf *out, uint64_t at, const struct flag_spec *spec, uint32_t i,
                       struct arena *mem)
 {
@@ -107,7 +107,7 @@ static void fill_rule(struct buf *out, uint64_t at, const struct flag_spec *spec
     set_word(out, at + FLAG_RULE_AT_VALUE, add_value(out, &rule->value));
 }
 
-/* Returns what the head says of it. */
+/* Returns the bits to set in the head word. */
 static uint64_t fill_trial(struct buf *out, const struct flag_spec *spec,
                            const struct flag_progress *progress)
 {

@@ -5,7 +5,8 @@ _Static_assert(FLAG_ARM_TOOK_MAX_ITEMS == HISTOGRAM_BUCKETS, "an arm holds a his
 static void add_scores(struct flag_tally *t, const struct flag_arm *arm)
 {
     t->scores += arm->scores;
-    t->sum = (int64_t)((uint64_t)t->sum + (uint64_t)arm->sum); /* of other hosts: may be anything */
+    /* Unsigned, because remote values may overflow. */
+    t->sum = (int64_t)((uint64_t)t->sum + (uint64_t)arm->sum);
     t->squares_low += arm->squares_low;
     t->squares_high += arm->squares_high + (t->squares_low < arm->squares_low);
 }

@@ -22,7 +22,7 @@ uint64_t flag_hash(const void *text, size_t len)
     return hash;
 }
 
-/* SplitMix64's finalizer: users with names that differ in one digit get unrelated points. */
+/* SplitMix64's finalizer, so that similar user names land in unrelated buckets. */
 static uint64_t mix(uint64_t h)
 {
     h = (h ^ h >> 30) * UINT64_C(0xbf58476d1ce4e5b9);
@@ -30,7 +30,7 @@ static uint64_t mix(uint64_t h)
     return h ^ h >> 31;
 }
 
-/* A user has one point for a salt, so whoever is in a share is in every larger one. */
+/* A user has a fixed bucket for each salt, so raising the percentage never removes a user. */
 static bool in_share(const struct name *user, uint64_t salt, uint64_t ppm)
 {
     return ppm >= FLAG_PPM || (user->len && mix(user->hash ^ salt) % FLAG_PPM < ppm);
@@ -49,7 +49,7 @@ static bool text_is(struct flag_words w, uint64_t value, const struct name *name
     return true;
 }
 
-/* The text is compared too, because users can choose names with the hash of another. */
+/* Also compares the string, because users could choose a name with a colliding hash. */
 static bool in_set(struct flag_words w, uint64_t set, const struct name *name)
 {
     uint64_t at = set & UINT32_MAX, size = set >> 32, low = 0, high = size;
@@ -82,14 +82,15 @@ static bool holds(struct flag_words w, uint64_t rule, const struct name *user,
                     word(w, rule + FLAG_RULE_AT_NUMBER) >> 32);
 }
 
-/* False: the user takes no part in it. */
+/* Returns false if the user does not take part in the rollout or experiment. */
 static bool choose_arm(struct flag_words w, uint64_t arms, const struct name *user,
                        struct flag_choice *ret)
 {
     uint64_t salt = word(w, FLAG_AT_SALT);
     bool inside = in_share(user, salt, word(w, FLAG_AT_PPM));
 
-    if (ret->experiment) { /* by another hash, so that a larger share moves nobody */
+    /* A separate hash, so that raising the percentage changes no user's arm. */
+    if (ret->experiment) {
         ret->number = (uint32_t)(mix(user->hash ^ ~salt) % arms);
         return inside && user->len;
     }

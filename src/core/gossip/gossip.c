@@ -1,7 +1,6 @@
 /*
- * The parts and their order. Who is behind a frame comes first (admit.h); an authentic frame of a member
- * is heard (detect.h) before anything is made of what is in it; a changed row goes to those that keep
- * something about it.
+ * Wires the gossip parts together. A frame is first authenticated (admit.h). A member's frame then counts as a sign of
+ * life (detect.h), before its payload is processed. A changed row is passed to each part that tracks it.
  */
 #include "core/gossip/gossip.h"
 
@@ -40,8 +39,8 @@ struct gossip {
     struct member_events notes;
     struct reaper reaper;
     struct tombstone_gc confirm;
-    struct request_done done; /* of the frame that came last */
-    bool entered;             /* core.member was seen */
+    struct request_done done; /* result of the latest frame's command */
+    bool entered;             /* enter_cluster() has run */
 };
 
 static bool suspected(void *arg, const struct ulid *id)
@@ -110,7 +109,7 @@ static void member_moved(struct gossip *g, struct turn *t, const struct ulid *id
     loadcast_members_changed(g->load);
 }
 
-/* Those who are talked to by another way now are subscribed to by it. */
+/* Resubscribes to the members whose transport has changed. */
 static void follow_ways(struct gossip *g, struct turn *t)
 {
     struct ulid id;
@@ -118,8 +117,8 @@ static void follow_ways(struct gossip *g, struct turn *t)
         member_moved(g, t, &id);
 }
 
-/* Once, when this peer gets into its cluster; after a start at the first event behind it, since a start that loads a
- * large registry takes seconds, and what is due a second after its beginning would be late. */
+/* Runs once, when this peer becomes a member. After a restart it runs at the event after EVENT_START: loading a
+ * large state takes seconds, so timers set during that event would already be late. */
 static void enter(struct gossip *g, struct turn *t)
 {
     if (g->entered || !g->core.member)
@@ -134,8 +133,8 @@ static void enter(struct gossip *g, struct turn *t)
     topics_enter(g->topics, t);
 }
 
-/* A node that goes on in the boot it was in has nothing to tell: nothing is kept of most. A proof is named by
- * all: the intruder often ends before it sends anything that could be refused. */
+/* Only changes of the boot id are recorded, so most nodes need no entry. Every peer logs a detected clone, because
+ * the clone often exits before it sends a frame that could be refused. */
 static void keep_boot(struct gossip *g, struct turn *t, const struct member *before)
 {
     const struct member *now = members_get(g->core.members, &before->id);
@@ -151,7 +150,7 @@ static void keep_boot(struct gossip *g, struct turn *t, const struct member *bef
                      id.s);
 }
 
-/* What the former run stored. */
+/* Loads the rows that the previous run stored. */
 static void load(struct gossip *g, struct turn *t)
 {
     const struct row *row = state_first(t->state, TABLE_ID_ADMISSION, (struct bytes){0});
@@ -177,7 +176,7 @@ void gossip_start(struct gossip *g, struct turn *t, const struct event_start *st
     joiner_start(g->joiner, t, start);
 }
 
-/* Nothing is known yet of where this step's rows come from. */
+/* Checks for a local pause, and resets the flags that describe the source of this step's rows. */
 static void begin_step(struct gossip *g, struct turn *t)
 {
     detect_wake(g->detect, t);
@@ -212,7 +211,7 @@ void gossip_garbage(struct gossip *g, struct turn *t, const struct event_frame *
                        "sends an invalid frame: %s", why);
 }
 
-/* Frames of members alone; a hello and its answers are read from anybody. */
+/* Handles the frames that only members may send. A hello and its responses are accepted from any sender, elsewhere. */
 static bool from_member(struct gossip *g, struct turn *t, const struct incoming *in)
 {
     if (in->who.kind != PRINCIPAL_KIND_NODE || !g->core.member)
@@ -262,8 +261,8 @@ void gossip_link(struct gossip *g, struct turn *t, const struct event_link *link
         transports_link(g->core.ways, t, link);
 }
 
-/* One that was dead is back, and told this peer first: there may be more that the halves do not know of
- * each other. */
+/* A dead member is back, and this peer learned so directly. Starts anti-entropy, because the two sides of a
+ * partition may have diverged further. */
 static void reunite(struct gossip *g, struct turn *t, const struct member *before,
                     const struct member *now)
 {
@@ -272,7 +271,7 @@ static void reunite(struct gossip *g, struct turn *t, const struct member *befor
         sync_with(g->core.sync, t, member_uri(now, ADDR_ROLE_BULK));
 }
 
-/* How long it took to get here. Own tables are ordered without a clock: their stamps say nothing. */
+/* Records the row's propagation delay. Skips tables with RULE_OWN, whose versions are not timestamps. */
 static void time_it(struct gossip *g, struct turn *t, const struct row *row)
 {
     kith_time took_us = t->wall_us - hlc_wall_us(row->version.minor);
@@ -284,7 +283,7 @@ static void time_it(struct gossip *g, struct turn *t, const struct row *row)
     g->core.counts.convergence_late += took_us > CORE_LATE;
 }
 
-/* It was considered dead at this very start, so it ran all the while. */
+/* Whether a dead member is alive again with the same boot id, so that it never stopped. */
 static bool refuted(const struct member *before, const struct member *now)
 {
     return before->state == MEMBER_STATE_DEAD && now->state == MEMBER_STATE_ALIVE && before->row &&
@@ -353,10 +352,10 @@ void gossip_sample(struct gossip *g, struct turn *t, const struct event_sample *
     loadcast_sample(g->load, t, sample);
 }
 
+/* Ignores results without an instance: they are for remote ports (core/control/catalog/lost.h). */
 void gossip_checked(struct gossip *g, struct turn *t, const struct event_checked *checked)
 {
-    if (!ulid_is_zero(
-            &checked->instance)) /* a port of another host, see core/control/catalog/lost.h */
+    if (!ulid_is_zero(&checked->instance))
         loadcast_checked(g->load, t, checked);
 }
 

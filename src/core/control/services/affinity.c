@@ -84,7 +84,7 @@ static void add_member(const struct affinity_view *v, struct affinity_group *g,
         g->members[g->count++] = spec;
 }
 
-/* `preferred`: along near and not_near, too. */
+/* `preferred`: also follow the soft rules near and not_near. */
 static void gather(const struct affinity_view *v, const struct service_spec *spec, bool preferred,
                    struct affinity_group *ret)
 {
@@ -107,7 +107,8 @@ void affinity_group(const struct affinity_view *v, const struct service_spec *sp
     gather(v, spec, /* preferred= */ false, ret);
 }
 
-/* Whoever names another one reaches all that this one reaches, and it: so it reaches more, but in a circle. */
+/* A service reaches the target of its rule and everything that the target reaches. So its closure is larger than the
+ * target's, except in a cycle. */
 uint64_t affinity_rank(const struct affinity_view *v, const struct service_spec *spec,
                        uint32_t slots)
 {

@@ -3,36 +3,37 @@
 /*
  * The affinity rules of services: place.with, not_with, near and not_near.
  *
- * This module has the rules as the specifications state them, and which service names which. placement/colocation.h
- * derives their effect on a host.
+ * This module queries the rules in the specifications, and finds the services that refer to a given service.
+ * placement/colocation.h derives the effect of the rules on a host.
  */
 #include "core/control/catalog/catalog.h"
 
-#define AFFINITY_GROUP_MAX 32u /* services that `with` ties to one host */
+#define AFFINITY_GROUP_MAX 32u /* max services that `with` ties to one host */
 
 /* The services as they would be if these specifications were applied. */
 struct affinity_view {
     const struct catalog *catalog;
-    const struct service_spec *applied; /* borrowed; may be none */
+    const struct service_spec *applied; /* borrowed; may be empty */
     uint32_t applied_n;
 };
 
-/* By a present or former name; NULL: there is none. Borrowed as from service_spec(). */
+/* Finds a specification by the service's current or previous name; NULL if there is none. The result is borrowed, as
+ * from service_spec(). */
 const struct service_spec *affinity_find(const struct affinity_view *v, struct bytes name);
 
-/* Some service of the cluster has a rule. */
+/* Whether any service in the cluster has an affinity rule. */
 bool affinity_is_used(const struct catalog *c);
-/* It has a rule, or another has one about it. */
+/* Whether the service has a rule, or is the target of one. */
 bool affinity_concerns(const struct catalog *c, const struct service *s);
-/* It has a rule of this kind about the service with that name. */
+/* Whether `spec` has a rule of this kind that targets the service `name`. */
 bool affinity_says(const struct catalog *c, const struct service_spec *spec,
                    enum affinity_kind kind, struct bytes name);
-/* One of the two is `not_with` the other. */
+/* Whether either service has a `not_with` rule against the other. */
 bool affinity_clash(const struct catalog *c, const struct service_spec *a,
                     const struct service_spec *b);
 
-/* The services with a rule about the one of this name, by whichever of its names. */
-struct affinity_namers { /* all but `name` zeroed at first */
+/* Iterator over the services whose rules target the service `name`, under any of its names. */
+struct affinity_namers { /* initialize `name` and zero the rest */
     struct bytes name;
     struct bytes former;
     const struct mention *at;
@@ -41,19 +42,20 @@ struct affinity_namers { /* all but `name` zeroed at first */
 /* NULL at the end. */
 const struct service *affinity_next_namer(const struct catalog *c, struct affinity_namers *n);
 
-/* A service, those that it is to be `with`, those that these are, and so on. */
+/* A service and the transitive closure of its `with` rules. */
 struct affinity_group {
-    const struct service_spec *members[AFFINITY_GROUP_MAX]; /* itself first */
+    const struct service_spec *members[AFFINITY_GROUP_MAX]; /* the root service comes first */
     uint32_t count;
     bool too_many;
-    struct bytes circle; /* a member that is to be with the first; empty: none is */
+    struct bytes circle; /* a member whose rule points back to the root; empty if none */
 };
 void affinity_group(const struct affinity_view *v, const struct service_spec *spec,
                     struct affinity_group *ret);
 bool affinity_group_has(const struct catalog *c, const struct affinity_group *g, struct bytes name);
 
-/* Of two services with a rule between them, the one with the lower rank gets its hosts first: the one that is named,
- * since the other goes by where it is; else the one with fewer slots, which the other could leave no host. */
+/* The placement order of services with a rule between them: the lower rank is placed first. The target of a rule
+ * ranks lower, because the other service depends on its location. Otherwise the service with fewer slots ranks
+ * lower, because the larger service could leave no host for it. */
 uint64_t affinity_rank(const struct affinity_view *v, const struct service_spec *spec,
                        uint32_t slots);
 

@@ -11,15 +11,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define HOLDER_BYTES                                                                               \
-    512u /* of a user's two lines beside its rights, and of the end of the accounts */
+/* Size of a token user's two lines without the permissions, plus the end of the accounts block. */
+#define HOLDER_BYTES 512u
 
-/* For the users of all services together. The rest is for the server's own settings. */
+/* Size budget for the users of all services. The rest of the file is for the server's own settings. */
 #define SERVICES_BYTES (FILE_SPEC_TEXT_MAX - 8192u)
-#define KEYS_BYTES     128u /* of a user's key and password */
+#define KEYS_BYTES     128u /* size of a user's key and password */
 
-/* What is asked of servers about a stream, whose name is in place of the % or else at the end. No wildcard stands
- * before it: that would let a consumer of the same name be made on any other stream. */
+/* JetStream API subjects for a stream. The stream name replaces the %, or else is appended. No wildcard may precede
+ * the name: that would allow creating a consumer with that name on any other stream. */
 static const char *const seeing_subjects[] = {
     "$JS.API.STREAM.INFO.",
     "$JS.API.CONSUMER.INFO.%.*",
@@ -75,7 +75,7 @@ static void add(struct list *l, const char *before, struct bytes text, const cha
     l->begun = true;
 }
 
-/* '%' stands for the stream's name, which is else at the end. */
+/* The stream name replaces the '%' in `subject`, or is appended if there is none. */
 static void add_stream(struct list *l, const char *subject, struct bytes stream)
 {
     const char *place = subject;
@@ -98,7 +98,8 @@ static void add_streams(struct list *l, const char *const *subjects, const struc
     }
 }
 
-/* MQTT's topic orders/# is for NATS orders.>, and orders itself; what it acknowledges comes by a subject of its own. */
+/* The MQTT topic orders/# maps to both orders.> and orders in NATS. Messages that need an acknowledgement are
+ * delivered on $MQTT.sub.>. */
 static void add_mqtt(struct list *l, const struct bus_spec *bus)
 {
     for (uint32_t k = 0; k < bus->subscribe_n; k++) {
@@ -118,15 +119,15 @@ static void print_rights(struct buf *out, const struct service_spec *spec, bool 
     buf_str(out, ", permissions: {publish: [");
     for (uint32_t k = 0; k < bus->publish_n; k++) {
         add(&l, "", bus->publish[k], "");
-        add(&l, "later.", bus->publish[k], ""); /* the same after a while */
+        add(&l, "later.", bus->publish[k], ""); /* delayed delivery */
     }
-    if (spec->functions_n) /* that it still works on a call */
+    if (spec->functions_n) /* heartbeats for calls in progress */
         add(&l, "", bytes_str(BUS_ALIVE ">"), "");
     for (uint32_t k = 0; k < spec->functions_n; k++)
         add(&l, BUS_ANSWER, spec->functions[k].name, "");
     if (bus->streams_n)
         add(&l, "", bytes_str("$JS.API.INFO"), "");
-    if (bytes_equal_str(spec->name, BUS_SERVICE)) /* for the figures of queues: bus_series.h */
+    if (bytes_equal_str(spec->name, BUS_SERVICE)) /* for queue metrics: bus_series.h */
         add(&l, "", bytes_str("$JS.API.CONSUMER.INFO.*.*"), "");
     add_streams(&l, seeing_subjects, bus->streams, bus->streams_n);
     add_streams(&l, taking_subjects, bus->streams, bus->streams_n);
@@ -139,7 +140,7 @@ static void print_rights(struct buf *out, const struct service_spec *spec, bool 
         add_mqtt(&l, bus);
     for (uint32_t k = 0; k < spec->functions_n; k++)
         add(&l, "", spec->functions[k].name, "");
-    if (spec->functions_n) /* where NATS's micro services are asked what they are */
+    if (spec->functions_n) /* discovery subjects of NATS micro services */
         add(&l, "", bytes_str("$SRV.>"), "");
     add(&l, "_INBOX.", spec->name, ".>");
     buf_str(out, "], allow_responses: true}");
@@ -188,7 +189,7 @@ static struct bytes holder_rights(const struct bus_permissions *r, struct bytes 
         add(&l, "", bytes_str("$MQTT.sub.>"), "");
     add_all(&l, "", &r->subscribe.allow);
     add_denied(&l, &r->subscribe.deny, /* later= */ false);
-    /* Who may only read does not answer requests either. */
+    /* A read-only user may not reply to requests either. */
     buf_str(out, r->publish.allow.count ? ", allow_responses: true}" : "}");
     struct bytes kept = arena_bytes(mem, buf_bytes(&text));
 
@@ -209,7 +210,7 @@ struct bytes bus_user_describe(struct bus_user *u, const struct bus_permissions 
     return bytes_str(edition);
 }
 
-/* `bus` NULL: names instead of keys. */
+/* If `bus` is NULL, prints the name instead of the key. */
 static void print_user(struct buf *out, const struct key32 *bus, struct bytes name)
 {
     buf_str(out, "    {nkey: ");
@@ -219,7 +220,8 @@ static void print_user(struct buf *out, const struct key32 *bus, struct bytes na
         buf_append(out, name.data, name.len);
 }
 
-/* The same user once more: MQTT's clients cannot sign, and their password is good for nothing else. */
+/* A second entry for the same user. MQTT clients cannot sign with an nkey, so they get a password that is valid only
+ * for MQTT. */
 static void print_mqtt_user(struct buf *out, const struct key32 *bus, struct bytes name)
 {
     buf_printf(out,
@@ -259,7 +261,7 @@ static void print_service(struct buf *out, const struct key32 *bus, const struct
     buf_str(out, "}\n");
 }
 
-/* NULL: the service has no user. */
+/* Returns NULL if the service has no bus user. */
 static const struct service_spec *user_spec(const struct catalog *c, const struct service *s)
 {
     const struct service_spec *spec = service_spec(c, s);
@@ -292,8 +294,8 @@ static struct user_size measure(const struct service_spec *spec, bool mqtt)
     return size;
 }
 
-/* The smallest user that does not fit into the file; 0 bytes: all fit. The largest are excluded, because they are the
- * cause. */
+/* Returns the smallest user that does not fit into the file, or a size of 0 if all fit. The largest users are
+ * excluded, because they cause the overflow. */
 static struct user_size first_too_large(const struct catalog *c, bool mqtt)
 {
     const struct service *s;
@@ -321,7 +323,7 @@ static struct user_size first_too_large(const struct catalog *c, bool mqtt)
     return found;
 }
 
-/* An earlier release stored any subject that a client sent without a file. */
+/* Revalidates the subjects: a specification stored by an earlier release may have invalid ones. */
 static bool is_excluded(const struct service_spec *spec, const struct user_size *too_large,
                         bool mqtt, struct buf *why)
 {
@@ -350,7 +352,7 @@ bool bus_excludes(const struct catalog *c, const struct service *s, struct buf *
     return is_excluded(user_spec(c, s), &too_large, mqtt, why);
 }
 
-/* One for whom the file has no room is left out, and may do nothing. */
+/* A user that does not fit into the file is omitted, and so has no access. */
 static void print_holder(struct buf *out, const struct key32 *bus, const struct bus_user *u,
                          bool mqtt)
 {
@@ -364,9 +366,12 @@ static void print_holder(struct buf *out, const struct key32 *bus, const struct 
     buf_printf(out, BYTES_FMT "}\n", BYTES_ARG(u->mqtt_rights));
 }
 
-/* The system account is not named, so servers use their built-in one. With each reload nats-server 2.9.10 replaces all
- * accounts that its file names, but goes on noting its own subscriptions in the former system account. A server that
- * connects later is not told of these, and its answers to requests about streams reach nobody. */
+/*
+ * The system account is not configured, so servers use their built-in one. On each reload, nats-server 2.9.10
+ * replaces all configured accounts, but keeps registering its own subscriptions in the previous system account. A
+ * server that connects later would not learn of these subscriptions, and its responses to stream requests would be
+ * lost.
+ */
 static void print_accounts(struct buf *out, const struct catalog *c, const struct key32 *bus)
 {
     const struct service *s;
@@ -394,7 +399,7 @@ static void print_accounts(struct buf *out, const struct catalog *c, const struc
     buf_str(out, "  ]}\n}\n");
 }
 
-/* ---- all ---- */
+/* ---- variables ---- */
 
 static void print_functions(struct buf *out, const struct values *v)
 {

@@ -17,39 +17,39 @@
 #include "core/control/catalog/catalog.h"
 #include "core/pki/keys.h"
 
-#define BUS_ALIVE "kith.alive." /* subjects at which callers hear that somebody works for them */
-/* Before a function's name: where calls of it are answered (addons/bus/nats/nats_inbox.h). */
+#define BUS_ALIVE "kith.alive." /* subject prefix of the heartbeats for calls in progress */
+/* Prefix of the reply subjects of RPC calls; the function name follows (addons/bus/nats/nats_inbox.h). */
 #define BUS_ANSWER      "_INBOX.*.*.*.*."
 #define BUS_SERVICE     "kith-nats"
-#define BUS_HELPER      "kith-bus" /* the service that moves dead letters, and may do everything */
-#define BUS_RULE_HELPER "kith-rules"  /* the one that runs rules about messages, likewise */
-#define BUS_BRIDGE      "kith-bridge" /* the one that moves messages to and from other clusters */
-#define BUS_MQTT        "mqtt" /* ports of BUS_SERVICE, which has them only where they were asked for */
+#define BUS_HELPER      "kith-bus"    /* moves dead letters; has all permissions */
+#define BUS_RULE_HELPER "kith-rules"  /* runs stream rules; has all permissions */
+#define BUS_BRIDGE      "kith-bridge" /* replicates messages between clusters */
+#define BUS_MQTT        "mqtt"        /* this and the next: optional ports of BUS_SERVICE */
 #define BUS_WEBSOCKET   "websocket"
-#define BUS_OPERATOR    "$operator" /* a user that may do everything; no service is called so */
+#define BUS_OPERATOR    "$operator" /* a user with all permissions; not a valid service name */
 
-#define BUS_GROWING_KEY "kith/messages/growing" /* is there while one server becomes three */
+#define BUS_GROWING_KEY "kith/messages/growing" /* exists while scaling from 1 server to 3 */
 
 struct bus_permissions;
 struct values;
 
-/* Whether a stream or queue of this name can be exported at all. Those of Kith and of the servers cannot, since they
- * hold messages of all others; nor can what came from another cluster, NAME@CLUSTER. */
+/* Whether a stream or queue with this name can be exported. Internal streams of Kith and of the servers cannot,
+ * because they hold messages from all other streams. Imported streams, NAME@CLUSTER, cannot either. */
 bool bus_stream_may_cross(struct bytes name);
 
-/* Fills in what stands behind the user's name in the accounts; nothing if it may do everything. Returns the edition of
- * that (proto/client.toml). All is in mem. */
+/* Renders the user's permissions for the accounts configuration into `u`. Returns their hash, called the edition
+ * (proto/client.toml). An unrestricted user gets neither. Allocates in `mem`. */
 struct bytes bus_user_describe(struct bus_user *u, const struct bus_permissions *r,
                                struct arena *mem);
 
-/* Whether the service is left out of the accounts, so that the server accepts those of all others. Appends the
- * reason. */
+/* Whether the service is omitted from the accounts, because its entry would make the whole configuration invalid.
+ * Appends the reason to `why`. */
 bool bus_excludes(const struct catalog *c, const struct service *s, struct buf *why);
 
-/* Whether a specification may have ${messages.WHAT} in it. */
+/* Whether the specification may use ${messages.WHAT}. */
 bool bus_value_known(const struct service_spec *spec, struct bytes what);
 void bus_value_print(struct buf *out, const struct values *v, struct bytes what);
-/* What of it changes while an instance runs, in any form: for a hash. */
+/* Prints the part of the value that can change while an instance runs. The output is only for hashing. */
 void bus_values_changing(struct buf *out, const struct catalog *c, struct bytes what);
 
 #endif

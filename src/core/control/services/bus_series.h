@@ -15,17 +15,18 @@
 #include "lib/base/ulid.h"
 
 #define BUS_SERIES_FILE "figures"
-#define BUS_SERIES_STREAMS                                                                         \
-    40u /* queues and streams together that have series, of the history's 500 */
-#define BUS_SERIES_MAX (5 * BUS_SERIES_STREAMS + 4) /* with those of the server */
+/* Max queues and streams with series, in total. The history holds 500 series. */
+#define BUS_SERIES_STREAMS 40u
+#define BUS_SERIES_MAX     (5 * BUS_SERIES_STREAMS + 4) /* including the server's own */
 
-#define BUS_METER_KEY "meter.nk" /* the servers' own key, by which JetStream is asked */
+#define BUS_METER_KEY "meter.nk" /* the servers' key for querying JetStream */
 
 struct catalog;
 
-bool bus_series_is(struct bytes series); /* or a pattern of such */
+bool bus_series_is(struct bytes series); /* also accepts a pattern */
 
-/* The host that judges them for alerts, and is asked for them: that of the first healthy server. NULL: none. */
+/* The host that evaluates alerts and serves queries for these series: the host of the first healthy server. NULL if
+ * there is none. */
 const struct ulid *bus_series_host(const struct catalog *c);
 
 #endif

@@ -18,21 +18,22 @@
 #include "lib/base/rng.h"
 
 #define CLAIMS_MAX     JOB_ROW_RUNS_MAX_ITEMS
-#define CLAIMS_COUNTER UINT64_C(0xffffff) /* the bits of an attempt that count within its series */
+#define CLAIMS_COUNTER UINT64_C(0xffffff) /* mask of an attempt's counter within its series */
 
-uint64_t claims_new_series(struct rng *rng); /* its first attempt; never 0 */
+uint64_t claims_new_series(struct rng *rng); /* returns the first attempt; never 0 */
 bool claims_same_series(uint64_t a, uint64_t b);
 
-/* The id of the run of a job that is for this time. */
+/* The deterministic id of the job's run that is scheduled at `run_ms`. */
 struct ulid claims_run_id(const struct ulid *service, int64_t run_ms);
 
-/* The row; an empty one where there is none. Lists in mem. */
+/* Decodes the job's row into `mem`. Returns an empty row if there is none. */
 struct job_row claims_read(const struct state *state, const struct ulid *service,
                            struct arena *mem);
-/* NULL: nobody has it. */
+/* Returns NULL if the row has no grant for the run. */
 const struct job_run *claims_find(const struct job_row *row, const struct ulid *run);
 
-/* Grants it, unless another host has it that may start it yet. True: the row has changed; lists in mem. */
+/* Grants the run, unless it is too old or has a grant that `run` does not explicitly replace. Returns true if the
+ * row changed. Allocates in `mem`. */
 bool claims_take(struct job_row *row, const struct job_run *run, int64_t now_ms, struct arena *mem);
 
 #endif

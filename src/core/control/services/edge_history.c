@@ -18,7 +18,7 @@ static void add(struct edge_history *h, struct edge_change change)
     h->changes[h->count++] = change;
 }
 
-/* ---- between two specifications, of which each may be NULL ---- */
+/* ---- diff of two specifications, either of which may be NULL ---- */
 
 static struct bytes name_at(const struct service_spec *spec, uint32_t k)
 {
@@ -39,7 +39,7 @@ static enum edge_kind kind_of(const struct service_spec *spec, struct bytes name
     return EDGE_KIND_NONE;
 }
 
-/* `change` has all but the other end and the kinds. */
+/* `change` is a template: its fields `to`, `before` and `after` are set here. */
 static void add_between(struct edge_history *h, struct edge_change change,
                         const struct service_spec *before, const struct service_spec *after)
 {
@@ -54,13 +54,13 @@ static void add_between(struct edge_history *h, struct edge_change change,
     }
 }
 
-/* ---- of one service ---- */
+/* ---- history of one service ---- */
 
 struct applied {
     const struct service_spec *spec;
     struct ulid command;
     uint64_t stamp;
-    uint64_t bad_stamp; /* 0: it was not taken back */
+    uint64_t bad_stamp; /* time of the rollback; 0 if there was none */
 };
 
 static int by_stamp(const void *a, const void *b)
@@ -90,7 +90,7 @@ static bool read_applied(const struct state *state, const struct row *row, struc
     return true;
 }
 
-/* The oldest first; the caller frees them. */
+/* Returns the service's versions, oldest first. The caller frees the array. */
 static struct applied *list_applied(const struct state *state, const struct service *s,
                                     struct arena *mem, uint32_t *ret_n)
 {
@@ -110,7 +110,7 @@ static struct applied *list_applied(const struct state *state, const struct serv
     return all;
 }
 
-/* What ran after version k had been taken back, as version_in_effect() says. */
+/* The specification that ran after version k was rolled back. Mirrors version_in_effect(). */
 static const struct service_spec *gone_back_to(const struct applied *all, uint32_t k)
 {
     for (uint32_t j = k; j-- > 0;) {
@@ -142,7 +142,8 @@ static void add_service(struct edge_history *h, const struct catalog *c, const s
         add_between(h, change, ran, gone_back_to(all, k));
         ran = gone_back_to(all, k);
     }
-    /* Its own row has the last word: it is being removed, or an older version won a conflict. */
+    /* The service row determines the final state: the service may be removed, or an older version may have won a
+     * conflict. */
     bool counts =
         s->row.desired != DESIRED_REMOVED && !service_is_alias(c, s) && service_has_spec(s);
 
@@ -174,7 +175,7 @@ void edge_history_keep(const struct catalog *c, struct turn *t, const struct ser
     edge_history_deinit(&h);
 }
 
-/* ---- of all ---- */
+/* ---- history of all services ---- */
 
 static void add_past(struct edge_history *h, const struct catalog *c, const struct row *row)
 {

@@ -15,23 +15,24 @@
 #define EDGE_HISTORY_KEEP (90 * 24 * KITH_HOUR)
 
 struct edge_history {
-    struct edge_change *changes; /* in order of time */
-    uint32_t *versions;          /* of each change, from 1 */
+    struct edge_change *changes; /* oldest first */
+    uint32_t *versions;          /* the graph version of each change, from 1 */
     uint32_t count, room;
-    struct arena mem; /* of the names */
+    struct arena mem; /* owns the names and `versions` */
 };
 
-/* Decodes every version of every service: for questions of people only. */
+/* Expensive: decodes every version of every service. Use it only for interactive queries. */
 void edge_history_read(struct edge_history *ret, const struct catalog *c,
                        const struct state *state);
 void edge_history_deinit(struct edge_history *h);
-uint32_t edge_history_newest(const struct edge_history *h); /* 0: there never was an edge */
+uint32_t edge_history_newest(const struct edge_history *h); /* 0 if the history is empty */
 
-/* What is to be done to version `from` to get `to`, which may be the older one; by the edges' ends, in `mem`. */
+/* The net changes from version `from` to version `to`, which may be the older of the two. Sorted by source and
+ * target, and allocated in `mem`. */
 const struct edge_change *edge_history_diff(const struct edge_history *h, uint32_t from,
                                             uint32_t to, struct arena *mem, uint32_t *ret_n);
 
-/* The rows of this service are about to be deleted. */
+/* Saves the service's history in table past_edges. Call it before deleting the service's rows. */
 void edge_history_keep(const struct catalog *c, struct turn *t, const struct service *s);
 
 #endif

@@ -2,7 +2,7 @@
 
 #include "lib/graph/cycles.h"
 
-#define CYCLE_ENDS ((size_t)3) /* of a long cycle so many names are told at each end */
+#define CYCLE_ENDS ((size_t)3) /* names printed at each end of a long cycle */
 
 enum on_loss edges_on_loss(const struct service_spec *spec, uint32_t k)
 {

@@ -8,25 +8,25 @@
 #include "core/control/catalog/catalog.h"
 
 struct edge_view {
-    struct bytes name;        /* of the other service, in the specification */
-    const struct service *to; /* NULL: there is none of that name */
+    struct bytes name;        /* the target's name in the specification */
+    const struct service *to; /* NULL if no service has that name */
     enum on_loss on_loss;
     bool optional;
-    bool held; /* it would close a cycle, and is not acted on */
+    bool held; /* ignored, because it would close a cycle */
 };
 
-static inline uint32_t edges_count(const struct service_spec *spec) /* which may be NULL */
+static inline uint32_t edges_count(const struct service_spec *spec) /* `spec` may be NULL */
 {
     return spec ? spec->needs_n + spec->wants_n : 0;
 }
 
-/* Edge k of some version of `from`: its needs come first, then its wants. */
+/* Edge k of `spec`, which is any version of `from`. Needs come first, then wants. */
 struct edge_view edges_at(const struct catalog *c, const struct service *from,
                           const struct service_spec *spec, uint32_t k);
-enum on_loss edges_on_loss(const struct service_spec *spec, uint32_t k);           /* of need k */
-enum on_loss edges_on_loss_of(const struct service_spec *spec, struct bytes need); /* by its name */
+enum on_loss edges_on_loss(const struct service_spec *spec, uint32_t k);           /* by index */
+enum on_loss edges_on_loss_of(const struct service_spec *spec, struct bytes need); /* by name */
 
-/* Why an edge is held out, for people: the cycle that it would close. */
+/* Explains to the user why an edge is ignored: prints the cycle that it would close. */
 void edges_tell_held(struct buf *out, const struct catalog *c, const struct service *from,
                      const struct service *to);
 

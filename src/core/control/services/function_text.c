@@ -2,7 +2,8 @@
 
 #include "lib/base/json_writer.h"
 
-#define BRIEF_MAX (6 * FUNCTION_SPEC_NAME_MAX + 128) /* a function without schemas, and the end */
+/* One entry without schemas, plus the closing brackets. */
+#define BRIEF_MAX (6 * FUNCTION_SPEC_NAME_MAX + 128)
 
 static void print_text(struct buf *out, const char *name, struct bytes text)
 {
@@ -24,7 +25,7 @@ static void print_function(struct buf *out, const struct function_spec *f)
     print_text(out, "version", f->version);
     buf_str(out, ", ");
     print_text(out, "about", f->about);
-    if (f->input.len) /* which is JSON already */
+    if (f->input.len) /* already JSON */
         buf_printf(out, ", \"input\": " BYTES_FMT, BYTES_ARG(f->input));
     if (f->output.len)
         buf_printf(out, ", \"output\": " BYTES_FMT, BYTES_ARG(f->output));
@@ -44,7 +45,7 @@ void function_text_print(struct buf *out, const struct service_spec *spec)
     buf_str(out, "]}\n");
 }
 
-/* As formats/spec/keys/function_keys.c writes `run: {function: ...}`. */
+/* Recognizes the argv that formats/spec/keys/function_keys.c generates for `run: {function: ...}`. */
 static bool runs_programs(const struct service_spec *spec)
 {
     return spec->argv_n > 2 && bytes_equal_str(spec->argv[0], "kith-bus") &&

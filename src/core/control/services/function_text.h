@@ -1,16 +1,16 @@
 #ifndef KITH_CONTROL_FUNCTION_TEXT_H
 #define KITH_CONTROL_FUNCTION_TEXT_H
 /*
- * The value of ${messages.functions}, for the program that provides them: {"service": NAME, "functions": [...]}, each
- * with its name and its settings from the service file.
+ * The value of ${messages.functions}, for the program that provides the functions: {"service": NAME, "functions":
+ * [...]}. Each entry has the function's name and its settings from the service file.
  */
 #include "core/control/catalog/catalog.h"
 #include "lib/base/buf.h"
 
 void function_text_print(struct buf *out, const struct service_spec *spec);
 
-/* ${messages.callable}: the functions of all services, as many as a file has room for. Each has no more than its name,
- * whether it is pure or idempotent, and whether a "program" is run for each call. */
+/* The value of ${messages.callable}: the functions of all services, as many as fit into a file. Each entry has only
+ * the name, whether the function is pure or idempotent, and whether each call runs a "program". */
 void function_text_print_all(struct buf *out, const struct catalog *c);
 
 #endif

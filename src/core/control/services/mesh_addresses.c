@@ -25,9 +25,9 @@ TREE_DEFINE(numbered_tree, numbered, by_name, compare_numbered)
 
 struct mesh_addresses {
     struct numbered_tree names;
-    uint8_t taken[(MESH_NUMBERS + 1) / 8 + 1]; /* a bit for each number */
+    uint8_t taken[(MESH_NUMBERS + 1) / 8 + 1]; /* bitmap of assigned numbers */
     uint32_t count, unsaved;
-    bool broken; /* nobody will listen at any of them */
+    bool broken; /* the mesh has failed, and will not listen at any address */
 };
 
 struct mesh_addresses *mesh_addresses_new(void)
@@ -115,7 +115,7 @@ static uint16_t number_of_both(struct mesh_addresses *m, struct bytes caller, st
                BYTES_ARG(caller));
     struct numbered *general = find(m, buf_bytes(&both)) ? NULL : find(m, service);
 
-    if (general) /* nobody listens at the new one yet */
+    if (general) /* the mesh does not listen at the new address yet */
         general->answers = false;
     uint16_t number = mesh_number(m, buf_bytes(&both));
 
@@ -142,8 +142,8 @@ static bool may_call(const struct mesh_spec *spec, struct bytes caller)
     return i < spec->allow_n || bytes_equal_str(caller, MESH_OUTSIDE);
 }
 
-/* Those that may no more, or need no address of their own any more, keep it: what runs was started with it. Where all
- * may they are named as before: other hosts may not have heard yet that there is no list any more. */
+/* Callers that are no longer on the allow list keep their address, because running instances were started with it.
+ * If the list was removed, they also keep their name, because other hosts may still enforce the list. */
 static uint32_t add_former(const struct mesh_addresses *m, const struct service_spec *service,
                            struct pair *list, struct arena *mem)
 {

@@ -20,35 +20,37 @@ struct mesh_addresses;
 struct mesh_addresses *mesh_addresses_new(void);
 void mesh_addresses_free(struct mesh_addresses *m);
 
-/* What is stored of them. */
+/* Loads the stored numbers. */
 void mesh_addresses_start(struct mesh_addresses *m, const struct event_start *start);
-/* 1 to MESH_NUMBERS; 0: there is none left. */
+/* Returns the name's number, 1 to MESH_NUMBERS, and assigns it on first use. Returns 0 if none is left. */
 uint16_t mesh_number(struct mesh_addresses *m, struct bytes name);
-/* At which `service` is reached by `caller`, so that it is known who calls: an address of its own where only some
- * may. */
+/* The number at which `caller` reaches `service`. A caller on the service's allow list gets a dedicated address,
+ * which identifies that caller. */
 uint16_t mesh_number_for(struct mesh_addresses *m, const struct service_spec *service,
                          struct bytes caller);
-/* Those of all who may, or MESH_OUTSIDE: names and addresses. Then addresses of those who had one of
- * their own before, without a name when they may not call any more. In mem. */
+/* mesh_callers() returns the name and address of each allowed caller, and of MESH_OUTSIDE if the service has an
+ * ingress host name. Up to MESH_PREVIOUS_MAX addresses of previous callers follow, without a name if the caller is
+ * no longer allowed. Allocates in `mem`. */
 #define MESH_OUTSIDE   "_in"
 #define MESH_FORMER    64u
-#define MESH_CALLED_BY '<' /* stands in names of such addresses, and in none of a service */
+#define MESH_CALLED_BY '<' /* separator in SERVICE<CALLER; never part of a service name */
 const struct pair *mesh_callers(struct mesh_addresses *m, const struct service_spec *service,
                                 uint32_t *ret_n, struct arena *mem);
-/* How the mesh of this host does. True: there are services that are reached now, and were not. */
+/* Applies a status report of this host's mesh. Returns true if mesh_address_is_ready() may have become true for a
+ * service. */
 bool mesh_addresses_hear(struct mesh_addresses *m, const struct mesh_status *status);
-/* Somebody listens at the service's address, or will not. */
+/* Whether the mesh listens at the service's address, or has failed so that waiting is pointless. */
 bool mesh_answers(const struct mesh_addresses *m, struct bytes service);
-/* 127.77.x.y:5480; nothing for 0. */
+/* Prints 127.77.x.y:5480, or nothing if `number` is 0. */
 void mesh_address_print(struct buf *out, uint16_t number);
-/* That of a name, in mem. */
+/* The name's address as a string in `mem`. */
 struct bytes mesh_address_of(struct mesh_addresses *m, struct bytes name, struct arena *mem);
 bool mesh_has_number(const struct mesh_addresses *m, struct bytes name);
-/* Some were given since mesh_addresses_save(). */
+/* Whether numbers were assigned since the last mesh_addresses_save(). */
 bool mesh_addresses_unsaved(const struct mesh_addresses *m);
-/* The first name after one (empty: of all) that has a number; empty: there is none. In order. */
+/* Iterates in order over the names that have a number. Start with an empty name. Returns an empty name at the end. */
 struct bytes mesh_addresses_next(const struct mesh_addresses *m, struct bytes name);
-/* Writes the rows of numbers that were given since. */
+/* Writes the rows of the unsaved numbers. */
 void mesh_addresses_save(struct mesh_addresses *m, struct state *state);
 
 #endif

@@ -8,12 +8,12 @@
 #include "core/auth/authority.h"
 #include "core/control/catalog/catalog.h"
 
-/* The role denies the service by the name `from`, or makes that an exception to a wider rule, and does not by `to`.
- * *ret says by which rule. */
+/* Whether the name `to` bypasses a restriction that the role has on the service name `from`: a denial, or an
+ * exception to a wider rule. *ret is set to the verdict for `from`, with its rule. */
 bool name_rules_escape(const struct role_row *role, struct bytes from, struct bytes to,
                        struct authority_verdict *ret);
 
-/* NULL, or by which former name a service would escape the role; in mem. */
+/* Returns an error message in `mem` if a service's previous name would bypass the role, otherwise NULL. */
 const char *name_rules_validate(const struct catalog *c, const struct role_row *role,
                                 struct arena *mem);
 

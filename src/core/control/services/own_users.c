@@ -6,7 +6,7 @@
 #include <string.h>
 
 struct taken_ids {
-    struct buf ids; /* of uint32_t */
+    struct buf ids; /* array of uint32_t */
     bool is_read;
 };
 
@@ -54,7 +54,7 @@ static uint32_t take(struct taken_ids *taken, const struct catalog *c, struct rn
     return id;
 }
 
-/* It mounts the volumes of the service that it copies, and must not take them from that one. */
+/* A one-off container mounts the volumes of the service that it copies, and must not change their owner. */
 static bool is_one_off_of_its_stack(const struct catalog *c, const struct service_spec *spec)
 {
     const struct service *s;
@@ -82,7 +82,7 @@ void own_users_assign(const struct catalog *c, struct rng *rng, struct service_s
         struct service_spec *spec = &specs[k];
         const struct service *s = catalog_named(c, spec->name);
         const struct service_spec *is = s ? service_spec(c, s) : NULL;
-        /* A step of a batch comes here again without its caller, with the id that it got at first. */
+        /* A batch step passes through here a second time, without its caller and with the id from the first pass. */
         uint32_t given = limited ? 0 : spec->own_user;
 
         if (!is && is_one_off_of_its_stack(c, spec))
@@ -110,7 +110,7 @@ struct bytes own_users_text(const struct service_spec *spec, struct arena *mem)
 {
     uint32_t id = spec->own_user;
 
-    /* By the name, so that it also holds for a specification that an earlier release stored. */
+    /* Derived from the name, so that it also applies to specifications stored by an earlier release. */
     if (!id && has_default_user(spec))
         id = own_user_builtin(spec->name);
     return id ? bytes_str(arena_printf(mem, "%" PRIu32 ":%" PRIu32, id, id))

@@ -7,7 +7,7 @@ kith_time min_up_us(const struct service_spec *spec)
     return spec->min_up_ms ? spec->min_up_ms * KITH_MS : MIN_UP;
 }
 
-/* False: its host has another address by now, and it is to follow. */
+/* Returns false if the host's address has changed and the instance still has the old address. */
 static bool at_its_host(const struct catalog *c, const struct instance *i,
                         const struct instance_row *says)
 {
@@ -17,7 +17,7 @@ static bool at_its_host(const struct catalog *c, const struct instance *i,
            bytes_equal(m->row->host, says->addr);
 }
 
-/* It runs what is wanted of its service now. */
+/* Whether the instance runs the service's desired state. */
 static bool is_current(const struct catalog *c, const struct service *s, const struct instance *i,
                        const struct service_spec *spec, uint64_t values)
 {
@@ -49,7 +49,8 @@ static bool is_well(const struct catalog *c, const struct instance *i)
     return (!i->young && instance_serves(c, i)) || has_succeeded(c, i);
 }
 
-/* A stack's service is not restarted by default, so one exit with an error is how its new version fails. */
+/* Whether the instance is trying to run the current version. A stack's service is not restarted by default, so a
+ * single exit with an error counts as a failure of the new version. */
 static bool tries(const struct catalog *c, const struct service *s, const struct instance *i)
 {
     const struct service_spec *spec = i->done ? service_spec(c, s) : NULL;
@@ -121,7 +122,7 @@ uint32_t progress_rank(const struct catalog *c, const struct service *s,
     return PROGRESS_NO_RANK;
 }
 
-/* What was there has done its work, whatever became of the host. */
+/* Whether the placed instance has completed successfully, regardless of the state of its host. */
 static bool is_over(const struct catalog *c, const struct placement *p)
 {
     const struct instance *i = catalog_placed(c, p);

@@ -8,33 +8,34 @@
  */
 #include "core/control/catalog/service_status.h"
 
-#define MIN_UP (5 * KITH_SEC) /* where a specification says nothing */
+#define MIN_UP (5 * KITH_SEC) /* default */
 
 struct progress {
-    uint32_t wanted;  /* slots */
-    uint32_t well;    /* of them */
-    uint32_t changed; /* of those that are well: what is wanted now is what they run */
-    uint32_t lost;    /* slots that no live host has */
-    /* The first in order of slots on a live host; NULL: none. */
-    const struct instance *next;  /* well and behind */
-    const struct instance *sick;  /* placed, and not well */
-    const struct instance *tries; /* the same, with the present version and all that it needs */
+    uint32_t wanted;  /* desired slots */
+    uint32_t well;    /* healthy slots */
+    uint32_t changed; /* healthy slots that run the desired state */
+    uint32_t lost;    /* slots without a live host */
+    /* Each is the first such instance on a live host, in slot order, or NULL. */
+    const struct instance *next; /* healthy but outdated: the next to update */
+    const struct instance *sick; /* placed but unhealthy */
+    /* Unhealthy, on the current version, and not waiting for dependencies. */
+    const struct instance *tries;
 };
 
 void progress_look(const struct catalog *c, const struct service *s, struct progress *ret);
-/* The slots that are well alone, which is most of the time all that is asked. */
+/* Counts only the healthy slots. Cheaper than progress_compute(). */
 uint32_t progress_healthy(const struct catalog *c, const struct service *s);
-/* How many of those that are healthy and behind come before this one: 0 for `next`. */
-#define PROGRESS_NO_RANK (UINT32_MAX / 2) /* it is not one of them */
+/* progress_rank() returns an instance's position among the healthy but outdated instances: 0 for `next`. */
+#define PROGRESS_NO_RANK (UINT32_MAX / 2) /* the instance is not among them */
 uint32_t progress_rank(const struct catalog *c, const struct service *s,
                        const struct ulid *instance);
-/* Of several slots only `next` is healthy. */
+/* Whether the service has several slots, and only `next` is healthy. */
 static inline bool progress_hangs_on_one(const struct progress *p)
 {
     return p->wanted > 1 && p->well == 1 && p->next;
 }
 
-/* All that is wanted is so, and nothing else of it runs. */
+/* Whether the service has converged on its desired state, with no surplus instances. */
 bool progress_settled(const struct catalog *c, const struct service *s, const struct progress *p);
 
 kith_time min_up_us(const struct service_spec *spec);

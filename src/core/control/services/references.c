@@ -26,7 +26,7 @@ static bool skip_reference(void *arg, const struct spec_value *value)
     return false;
 }
 
-/* The reference with this number; false: there are fewer. */
+/* Gets the reference at index `at`. Returns false if the index is out of range. */
 static bool reference_at(const struct service_spec *spec, uint32_t at, struct reference *ret)
 {
     return !spec_walk_names(spec, SPEC_NAMES(SERVICE) | SPEC_NAMES(SERVICE_OR_TAG), skip_reference,
@@ -36,13 +36,14 @@ static bool reference_at(const struct service_spec *spec, uint32_t at, struct re
 bool references_next(const struct service_spec *spec, uint32_t *at, struct reference *ret)
 {
     while (spec && reference_at(spec, (*at)++, ret)) {
-        if (ret->name.len && !memchr(ret->name.data, '@', ret->name.len)) /* of another cluster */
+        /* '@': in another cluster. */
+        if (ret->name.len && !memchr(ret->name.data, '@', ret->name.len))
             return true;
     }
     return false;
 }
 
-/* Under which key it holds the name; NULL: it does not. */
+/* Returns the field of the specification that uses `name`, or NULL. */
 static const char *key_of(const struct service_spec *spec, struct bytes name)
 {
     struct reference ref;
@@ -99,7 +100,7 @@ bool references_are_one(const struct catalog *c, struct bytes a, struct bytes b)
     const struct service *named = catalog_named(c, b);
     const struct service_spec *spec = named ? service_spec(c, named) : NULL;
 
-    if (spec && spec->stack.name.len) /* its data have a name of their own */
+    if (spec && spec->stack.name.len) /* its data has a separate name */
         return bytes_equal(a, spec->folder);
     return bytes_equal(a, b) || (s && s == catalog_find(c, b));
 }
@@ -127,7 +128,7 @@ const struct service *references_data_owner(const struct catalog *c, struct byte
 {
     const struct service *s;
 
-    if (!data_name.len || !memchr(data_name.data, '_', data_name.len)) /* no stack's */
+    if (!data_name.len || !memchr(data_name.data, '_', data_name.len)) /* not in a stack */
         return catalog_find(c, data_name);
     SERVICES_FOREACH(s, c)
     {

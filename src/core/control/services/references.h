@@ -11,31 +11,33 @@
 #include "core/control/catalog/catalog.h"
 
 struct reference {
-    const char *key; /* of the service file */
+    const char *key; /* the field in the service file */
     struct bytes name;
-    bool optional; /* it need not be the name of a service at all */
+    bool optional; /* the name may also be a tag */
 };
 
-/* For each: `*at` is 0 before the first. False at the end. */
+/* Iterates over the references. Start with `*at` set to 0. Returns false at the end. */
 bool references_next(const struct service_spec *spec, uint32_t *at, struct reference *ret);
 bool references_have(const struct service_spec *spec, struct bytes name);
 
-/* A service that would lose something if this name stood for another one: it refers to it, runs under it, or has its
- * data under it. *ret_key says which. NULL: none. It looks at all services. */
+/* Finds a service that would break if `name` were reassigned: it refers to the name, runs under it, or stores its
+ * data under it. *ret_key is set to the field concerned. Returns NULL if there is none. Scans all services. */
 const struct service *references_holder(const struct catalog *c, struct bytes name,
                                         const char **ret_key);
 
-/* For people: its specification with its present name, which a renamed service's has not. In mem; NULL: none. */
+/* For display: a copy of the specification with the service's current name, which differs from the stored name after
+ * a rename. Allocated in `mem`; NULL if there is no specification. */
 const struct service_spec *references_spec(const struct catalog *c, const struct service *s,
                                            struct arena *mem);
 
-/* They are the same name, or two names of one service. */
+/* Whether the names are equal or belong to the same service. If `b` is a service of a stack, `a` is compared with
+ * its data name instead. */
 bool references_are_one(const struct catalog *c, struct bytes a, struct bytes b);
 
-/* The name of a service that a mistyped one is nearest to, in mem; empty: none is near. */
+/* Suggests the service name that is closest to a mistyped name. Allocated in `mem`; empty if none is close. */
 struct bytes references_nearest(const struct catalog *c, struct bytes name, struct arena *mem);
 
-/* The service whose slots keep their data under this name (spec_data_dir()); NULL: none. */
+/* The service whose slots store their data under this name (spec_data_dir()), or NULL. */
 const struct service *references_data_owner(const struct catalog *c, struct bytes data_name);
 
 #endif

@@ -4,7 +4,7 @@
 
 #define EVERY_MIN_MS 1000
 
-/* The last time up to now: steps back twice as far each time, and from there on forward. */
+/* The latest cron time in (after_s, now_s], or INT64_MAX. Searches backwards in doubling steps, then scans forward. */
 static int64_t last_of(const struct cron *c, const struct tz *tz, int64_t after_s, int64_t now_s)
 {
     int64_t last_s = INT64_MAX;
@@ -41,7 +41,7 @@ void schedule_look(const struct job_spec *job, const struct tz *tz, int64_t firs
     if (job->kind == JOB_KIND_CRON) {
         look_at_cron(job, tz, after_ms, now_ms, ret);
     } else if (job->kind == JOB_KIND_EVERY && now_ms < first_ms) {
-        ret->next_ms = first_ms + every_ms; /* by a clock that was ahead */
+        ret->next_ms = first_ms + every_ms; /* `first_ms` came from a clock that was ahead */
     } else if (job->kind == JOB_KIND_EVERY) {
         int64_t last_ms = now_ms - (now_ms - first_ms) % every_ms;
 

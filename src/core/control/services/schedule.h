@@ -8,15 +8,15 @@
 #include "lib/calendar/tz.h"
 
 struct schedule {
-    int64_t due_ms;  /* the last time that has come, after `after_ms`; 0: none */
-    int64_t next_ms; /* the first one to come; INT64_MAX: none, or it has no times */
+    int64_t due_ms;  /* the latest scheduled time in (after_ms, now_ms]; 0 if none */
+    int64_t next_ms; /* the next scheduled time; INT64_MAX if none */
 };
 
-/* `first_ms`: what `every` counts from. The specification is one that schedule_problem() has nothing to say to. */
+/* `first_ms` is the origin of an `every` interval. `job` must have passed schedule_validate(). */
 void schedule_look(const struct job_spec *job, const struct tz *tz, int64_t first_ms,
                    int64_t after_ms, int64_t now_ms, struct schedule *ret);
 
-/* What is wrong with it, for people; NULL: nothing. */
+/* Returns an error message for the user, or NULL if the schedule is valid. */
 const char *schedule_problem(const struct job_spec *job);
 
 #endif

@@ -4,7 +4,7 @@
 #include "lib/base/url.h"
 #include "lib/base/variables.h"
 
-/* As its host chose it, else as the file names it; 0: nobody knows. */
+/* The port that the host assigned, or else the port in the specification; 0 if unknown. */
 static uint32_t port_of(const struct catalog *c, const struct service *s,
                         const struct instance_row *says, struct bytes name)
 {

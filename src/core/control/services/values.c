@@ -7,10 +7,9 @@
 #include "lib/base/url.h"
 #include "lib/base/variables.h"
 
-/* Writes one endpoint. */
 typedef void endpoint_printer(struct buf *out, struct bytes host, uint32_t port);
 
-/* For values_hash(): peers of all versions have to agree, and the first ones knew no brackets. */
+/* For values_hash(): omits the brackets around IPv6 addresses, so that the hash matches that of older versions. */
 static void print_bare(struct buf *out, struct bytes host, uint32_t port)
 {
     buf_append(out, host.data, host.len);
@@ -48,7 +47,7 @@ static void port(struct buf *out, const struct values *v, struct bytes name)
     }
 }
 
-/* 0,2 */
+/* Prints the set bits as a list, such as "0,2". */
 static void print_devices(struct buf *out, uint32_t units)
 {
     const char *comma = "";
@@ -87,7 +86,7 @@ static void add_token(struct buf *out, const struct values *v)
     bearer_print(out, v->place, &secret);
 }
 
-/* False: not a variable that is resolved here. */
+/* Returns false if this module does not resolve the variable. */
 static bool expand(struct buf *out, const struct values *v, const struct variable *variable)
 {
     if (!variable->closed)
@@ -161,15 +160,15 @@ bool values_name_address(const struct service_spec *spec)
     return does;
 }
 
-/* What is done with each ${endpoint.SERVICE} of a specification. */
+/* State of a walk over the variables of a specification. */
 struct walk {
     const struct catalog *catalog;
     const struct service_spec *spec;
     kith_time now_us;
     kith_time *at_us;
     bool settled;
-    struct buf *out; /* name and value of each; NULL: not wanted */
-    bool files;      /* those of its files, and no others */
+    struct buf *out; /* receives the values to hash; NULL to compute only `settled` */
+    bool files;      /* walk only the files and the container's hosts entries */
 };
 
 static bool is_needed(const struct service_spec *spec, struct bytes service)
@@ -181,7 +180,8 @@ static bool is_needed(const struct service_spec *spec, struct bytes service)
     return false;
 }
 
-/* What is only wanted may be absent: at once when it is not to run, else when that has lasted. */
+/* An optional dependency counts as absent immediately if it should not run, and otherwise after VALUES_ABSENT_AFTER
+ * without a serving instance. */
 static bool is_absent_for_good(struct walk *w, const struct service *s)
 {
     if (!s || !service_wanted(w->catalog, s))
@@ -212,7 +212,7 @@ static void walk_endpoint(struct walk *w, struct bytes service)
         w->settled = false;
 }
 
-/* Its address is another one once only some may call it. */
+/* A caller's mesh address for a service changes when the caller is put on its allow list. */
 static void walk_mesh(struct walk *w, struct bytes service)
 {
     const struct service_spec *spec = w->out ? spec_of(w->catalog, service) : NULL;
@@ -223,7 +223,7 @@ static void walk_mesh(struct walk *w, struct bytes service)
     }
 }
 
-/* Nothing is waited for: those that it names may wait for it. */
+/* Never waits for a slot, because that slot may be waiting for this one. */
 static void walk_slot(struct walk *w, struct bytes which)
 {
     if (!w->out)

@@ -14,41 +14,41 @@
 #include "core/control/catalog/service_status.h"
 #include "core/control/services/mesh_addresses.h"
 
-/* A service that is wanted, not needed, and is to run but does not, for so long: users are told. */
+/* An optional dependency (`wants`) that should run counts as absent after being down for this long. */
 #define VALUES_ABSENT (30 * KITH_SEC)
 
 struct values {
-    uint32_t
-        mesh_at; /* a container with a private address reaches the mesh there; 0: on loopback */
+    /* IPv4 address of the mesh for a container on a private network; 0 for loopback. */
+    uint32_t mesh_at;
     const struct catalog *catalog;
     struct mesh_addresses *mesh;
-    const struct key32 *bus;          /* bus_keys_derive() */
-    const struct bearer_place *place; /* and */
-    const struct key32 *token_key;    /* for ${token}; NULL: there is none */
-    int64_t token_ms;                 /* likewise: of which start */
-    struct bytes service;             /* its name */
+    const struct key32 *bus;          /* from bus_keys_derive() */
+    const struct bearer_place *place; /* for ${token} */
+    const struct key32 *token_key;    /* for ${token}; may be NULL */
+    int64_t token_ms;                 /* for ${token}: identifies the instance's start */
+    struct bytes service;             /* the service's name */
     struct bytes addr;
     const struct bound_port *ports;
     uint32_t ports_n;
     struct ulid instance;
     struct slot slot;
-    uint32_t devices; /* a bit for each */
+    uint32_t devices; /* bitmask of the assigned devices */
 };
 
-/* What the specification says to its process has ${addr} in it. */
+/* Whether the arguments, environment or files of the specification use ${addr}. */
 bool values_name_address(const struct service_spec *spec);
 
 struct bytes values_resolve(const struct values *v, struct bytes text, struct arena *mem);
 
-/* Of all endpoints that the specification uses, as they are now; 0: it uses none. */
+/* Hash of the current values of all endpoints that the specification uses; 0 if it uses none. */
 uint64_t values_hash(const struct catalog *c, const struct service_spec *spec);
-/* Whether these can be relied on: each service that is needed is there and not just coming or going, each
- * that is only wanted is so, or is absent for good. When time alone will settle it, *at_us is lowered to
- * then. */
+/* Whether these endpoints are stable: each needed service is ready, and each wanted service is ready or counts as
+ * absent. If only a timeout is pending, lowers *at_us to its expiry. */
 bool values_settled(const struct catalog *c, const struct service_spec *spec, kith_time now_us,
                     kith_time *at_us);
 
-/* The same of what its files name, and the hosts of a container (rendering.h): that restarts nothing. */
+/* Like the two functions above, for the variables in files and a container's hosts file (rendering.h). Changes to
+ * these cause no restart. */
 uint64_t values_of_files(const struct catalog *c, const struct service_spec *spec);
 bool values_files_settled(const struct catalog *c, const struct service_spec *spec,
                           kith_time now_us, kith_time *at_us);

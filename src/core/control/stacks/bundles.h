@@ -12,23 +12,25 @@
 #include "core/wire/gen/stack.h"
 
 struct stack_key {
-    struct bytes name; /* of the secret */
+    struct bytes name; /* name of the secret that stores the key */
     struct key32 key;
-    bool fresh; /* it is not stored yet */
+    bool fresh; /* not stored yet */
 };
 
-/* The key for new bundles of a stack: the row's, or a fresh one. The caller wipes it. Writes nothing. */
+/* Returns the key for new bundles of a stack: the key in `row` if it is still valid, otherwise a fresh key. The
+ * caller must wipe it. Writes no rows. */
 struct stack_key bundles_key(const struct context *c, struct turn *t, const struct stack_row *row,
                              struct arena *mem);
-/* Stores a fresh key, and records it in *row. False: this host cannot write now. */
+/* Stores a fresh key, and records it in *row. Returns false if this host cannot write now. */
 bool bundles_store_key(const struct context *c, struct turn *t, const struct stack_key *key,
                        struct stack_row *row);
 void bundles_delete_keys(struct turn *t, struct bytes stack);
 
-/* False: it is larger than SEALED_BUNDLE_MAX. */
+/* Returns false if the encoded bundle exceeds SEALED_BUNDLE_MAX. */
 bool bundles_seal(struct sealed_bundle *ret, struct turn *t, const struct stack_key *key,
                   struct bytes stack, const struct bundle *bundle, struct arena *mem);
-/* Returns NULL, or why it cannot be opened. A service without a bundle has an empty one. *ret points into mem. */
+/* Decrypts the service's bundle into `mem`. Returns an error message, or NULL on success. A service without a bundle
+ * yields an empty one. */
 const char *bundles_open(struct bundle *ret, const struct context *c, const struct state *state,
                          const struct service_spec *spec, struct arena *mem);
 /* Overwrites the values of an opened bundle. */

@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-#define ID_TAIL_LEN 10u /* characters of the random part: 50 bits */
+#define ID_TAIL_LEN 10u /* characters taken from the random part of the stack's id: 50 bits */
 
 static struct bytes key_of(enum stack_row_kind kind, struct bytes name, struct arena *mem)
 {
@@ -99,7 +99,7 @@ struct bytes stack_data_name(struct bytes service, const struct ulid *stack_id, 
     struct ulid_text id = ulid_text(stack_id);
     size_t room = SERVICE_SPEC_FOLDER_MAX - ID_TAIL_LEN - 2;
 
-    if (service.len > room) /* long names may differ only at their ends */
+    if (service.len > room) /* add a hash: long names may differ only in their suffix */
         service =
             bytes_str(arena_printf(mem, "%.*s-%016llx", (int)room - 17, (const char *)service.data,
                                    (unsigned long long)hash64(service)));

@@ -18,13 +18,13 @@ enum stack_row_kind {
     STACK_PUSHED_TAG = 'i', /* core/control/storage/pushed_tags.h */
 };
 
-/* The result lies in mem. False: there is no such row. */
+/* Decodes the row into `mem`. Returns false if it is missing or malformed. */
 bool stack_row_get(const struct state *state, enum stack_row_kind kind, struct bytes name,
                    struct stack_row *ret, struct arena *mem);
-/* The stack that owns this name; empty: none. */
+/* The stack that owns this name; empty if none. */
 struct bytes stack_owner(const struct state *state, enum stack_row_kind kind, struct bytes name,
                          struct arena *mem);
-/* The stack that a volume was created for, else the one that has declared it; empty: none. */
+/* The stack that a volume was created for, or else the stack that declared it; empty if none. */
 struct bytes stack_volume_owner(const struct catalog *c, const struct state *state,
                                 struct bytes name, struct arena *mem);
 /* Writes nothing if the row has this value already. */
@@ -34,7 +34,7 @@ void stack_row_delete(struct context *c, struct turn *t, enum stack_row_kind kin
                       struct bytes name);
 
 struct stack_names {
-    struct bytes *items; /* ordered */
+    struct bytes *items; /* sorted */
     uint32_t count;
 };
 

@@ -34,7 +34,7 @@ static bool has_completed(const struct catalog *c, const struct service *s)
 {
     struct ulid applied = service_applied(s);
 
-    if (!ulid_equal(&applied, &s->row.spec)) /* what completed is the version before a rollback */
+    if (!ulid_equal(&applied, &s->row.spec)) /* rolled back: the applied version did not complete */
         return false;
     return s->job ? service_succeeded(s)
                   : service_finished(s, /* well= */ true) >= service_wanted(c, s);

@@ -1,18 +1,18 @@
 #ifndef KITH_CONTROL_START_ORDER_H
 #define KITH_CONTROL_START_ORDER_H
 /*
- * depends_on. It orders the first start of a version, and a cold start. Unlike `needs`, it never delays a failover or a
- * restart after a crash, and nothing happens to a running instance when a dependency fails.
+ * Implements depends_on, which orders the first start of a version, and a cold start. Unlike `needs`, it never delays a
+ * failover or a restart after a crash, and a failing dependency does not affect running instances.
  *
- * A condition is judged by the version of the dependency that is to run, so that an application waits for the migration
- * that was deployed with it.
+ * A condition is evaluated against the desired version of the dependency, so that an application waits for the
+ * migration that was deployed with it.
  */
 #include "core/control/catalog/service_status.h"
 
 /* After a host has booted, its instances wait for their dependencies at most this long. */
 #define START_ORDER_COLD (2 * KITH_MIN)
 
-/* The first dependency whose condition does not hold; NULL: all hold. */
+/* The first dependency whose condition is not met, or NULL. */
 const struct start_dependency *start_order_unmet(const struct catalog *c,
                                                  const struct service_spec *spec);
 

@@ -11,7 +11,7 @@
 struct listing {
     const struct context *c;
     const struct turn *t;
-    struct buf items; /* of struct backup_info */
+    struct buf items; /* array of struct backup_info */
     struct arena mem;
 };
 

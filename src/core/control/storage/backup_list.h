@@ -4,13 +4,13 @@
 #include "core/control/common/context.h"
 #include "core/wire/gen/metrics.h"
 
-/* Message get_backups. */
+/* Handles the request get_backups. */
 void backup_list_answer(const struct context *c, struct turn *t, const struct incoming *in);
 
-/* The time of the service's last backup, if that has this volume; else 0. */
+/* The time of the service's last backup if it includes this volume, otherwise 0. */
 int64_t backup_list_saved_ms(const struct turn *t, const struct service *s, const struct volume *v);
 
-/* Of a service that has backups. */
+/* The service must have backups configured. */
 struct backup_metrics backup_list_metrics(const struct context *c, const struct turn *t,
                                           const struct service *s);
 

@@ -32,7 +32,8 @@ struct secret_names {
     const struct backup_spec *backup;
 };
 
-/* A name that is no label is a file of the stack's bundle, which comes from the project's directory. */
+/* Skips names that are not valid labels: these are files of the stack's bundle, which come from the project's
+ * directory. */
 static bool collect(void *arg, const struct spec_value *value)
 {
     struct secret_names *all = arg;
@@ -66,7 +67,7 @@ const char *backup_order_add_secrets(struct backup_order *order, const struct co
     for (uint32_t k = 0; k < all.count && !why; k++) {
         struct backup_secret *next = &all.items[order->secrets_n];
 
-        /* A registry login can be removed while a service names it. */
+        /* A registry login can be removed while a service still refers to it. */
         if (!state_get(t->state, TABLE_ID_SECRET, all.items[k].name))
             continue;
         next->name = all.items[k].name;

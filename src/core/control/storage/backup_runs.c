@@ -27,7 +27,7 @@ enum step {
     STEP_CAPTURE,
     STEP_UPLOAD,
     STEP_FETCH,
-    STEP_FETCHED, /* waits until every user has stopped */
+    STEP_FETCHED, /* waits until every instance that uses the data has stopped */
     STEP_REPLACE,
 };
 
@@ -38,18 +38,18 @@ struct backup_run {
     char workspace[2 * ULID_TEXT_LEN + 2];
     bool wanted;
     enum step step;
-    uint64_t number;        /* of the task under way; 0: none */
-    struct buf why, result; /* of the last task */
+    uint64_t number;        /* identifies the running task; 0 if none */
+    struct buf why, result; /* error and result of the last task */
     kith_time began_us;
-    uint64_t subject;    /* subject_of() at the start; 0: a former daemon has started it */
-    int64_t captured_ms; /* the backup has nothing that was written later */
+    uint64_t subject;    /* hash_inputs() at the start; 0 if resumed after a daemon restart */
+    int64_t captured_ms; /* the backup contains no later writes */
     uint32_t paused_ms;
     bool prunes;
-    struct ulid client; /* of a restore: the host that was asked, */
-    kith_time heard_us; /* and when that was last seen alive */
+    struct ulid client; /* the host that received the restore request */
+    kith_time heard_us; /* when `client` was last seen alive */
 };
 
-/* One look at one slot. */
+/* Context for processing one slot. */
 struct visit {
     struct backup_runs *all;
     struct locals *locals;
@@ -60,9 +60,9 @@ struct visit {
     const struct backup_scope *scope;
     struct backup_run *run;
     struct backup_status_row status;
-    bool
-        is_first; /* of the service's slots. Only that one creates the repository: restic has no lock for it */
-    bool has_repository; /* some slot has saved to it */
+    /* This is the service's first slot. Only it may create the repository, because restic has no lock for that. */
+    bool is_first;
+    bool has_repository; /* some slot already has a backup in the repository */
     int64_t now_ms;
     struct arena *mem;
 };
@@ -107,7 +107,7 @@ static bool has_lock(const struct context *c, const struct backup_run *run)
            slot_compare(&c->data_lock.slot, &run->slot) == 0;
 }
 
-/* An instance that had used up its restarts on the former data gets a new chance. */
+/* After a restore, an instance that had exhausted its restarts on the previous data may start again. */
 static void unlock(struct locals *locals, struct context *c, const struct turn *t,
                    const struct backup_run *run)
 {
@@ -169,7 +169,7 @@ static void finish(struct visit *v, enum backup_outcome outcome, const char *res
     buf_reset(&v->run->why);
 }
 
-/* The event leaves out the reason, which may quote a command's output. */
+/* The journal entry omits the reason, which may quote a command's output. */
 static void fail(struct visit *v, const char *why)
 {
     bool restores = v->run->step >= STEP_FETCH;
@@ -202,7 +202,7 @@ static struct backup_order order_of(const struct visit *v, enum backup_task task
                                  .request = v->status.request};
 }
 
-/* `wrong`: why the order is incomplete; NULL: it is sent. */
+/* If `error` is set, the order is incomplete, and the run fails instead. */
 static void send_order(struct visit *v, enum step step, const struct backup_order *order,
                        const char *wrong)
 {
@@ -227,7 +227,7 @@ static struct backup_result result_of(const struct visit *v)
     return result;
 }
 
-/* What has to stay the same from the first task to the last. */
+/* A nonzero hash of the inputs that must not change during a run: the parts and, for a backup, the repository. */
 static uint64_t subject_of(const struct visit *v)
 {
     struct backup_order order = {.parts = v->scope->parts, .parts_n = v->scope->parts_n};
@@ -379,7 +379,7 @@ static bool is_due(const struct visit *v)
         (!v->is_first && !v->has_repository) ||
         v->now_ms < backup_next_ms(v->service, backup, &v->status, v->now_ms))
         return false;
-    /* A host that has just returned may not have heard yet that its data were replaced. */
+    /* A host that has just restarted may not know yet that its data was replaced. */
     if (v->status.saved_ms && v->t->now_us < v->c->started_us + AFTER_START)
         return false;
     /* A database that is still initialising has nothing to lose. */
@@ -405,7 +405,8 @@ static void fetch(struct visit *v, const struct backup_request_row *request)
     send_order(v, STEP_FETCH, &order, wrong);
 }
 
-/* The operator has seen the restore fail, and the service may have been in use again since. */
+/* Cancels the restore if the requesting host is unreachable for too long. The operator has then seen the restore
+ * fail, and the service may be in use again. */
 static void watch_client(struct visit *v)
 {
     struct backup_run *run = v->run;
@@ -492,7 +493,7 @@ static void take_request(struct visit *v, const struct backup_request_row *reque
         prepare(v, request->force);
 }
 
-/* The task of this step has ended, or it has none. */
+/* Moves on to the next step. Called when no task is running. */
 static void advance(struct visit *v)
 {
     struct backup_run *run = v->run;
@@ -545,7 +546,7 @@ static struct backup_run *run_of(struct visit *v)
     return run;
 }
 
-/* Until then a link may lead to the data from before a failover. */
+/* Until a volume is open, its link may point to the data from before a failover. */
 static bool is_open(const struct visit *v)
 {
     for (uint32_t k = 0; k < v->scope->parts_n; k++) {

@@ -11,31 +11,33 @@
  */
 #include "core/control/common/context.h"
 
-#define BACKUP_RUNS_AT_ONCE 2               /* scheduled ones; requests do not wait, */
-#define BACKUP_RUN_SLOW     (10 * KITH_MIN) /* and nothing waits for one that takes longer */
-#define BACKUP_PRUNE_MS     (INT64_C(7) * 24 * 3600 * 1000)
+#define BACKUP_RUNS_AT_ONCE 2 /* limits scheduled backups, but not requested ones */
+/* A run that takes longer no longer counts toward the limit. */
+#define BACKUP_RUN_SLOW (10 * KITH_MIN)
+#define BACKUP_PRUNE_MS (INT64_C(7) * 24 * 3600 * 1000)
 
 struct backup_run;
 struct locals;
 
-struct backup_runs {          /* a zeroed one is valid */
-    struct backup_run *first; /* one for each slot here that has backups or a restore */
-    bool due;                 /* a row has changed, or a task has ended */
-    bool unswept;             /* working directories may be left over */
+struct backup_runs { /* valid when zeroed */
+    /* List with an entry for each local slot that has backups or a restore. */
+    struct backup_run *first;
+    bool due;     /* a row has changed, or a task has finished */
+    bool unswept; /* working directories may be left over */
 };
 
 void backup_runs_deinit(struct backup_runs *all);
 
-/* Before any instance starts. */
+/* Call before any instance starts. */
 void backup_runs_start(struct backup_runs *all, struct locals *locals, struct context *c,
                        struct turn *t);
-/* Once a second. */
+/* Call once a second. */
 void backup_runs_look(struct backup_runs *all, struct locals *locals, struct context *c,
                       struct turn *t);
-/* Whenever instances may have changed. */
+/* Call whenever instances may have changed. */
 void backup_runs_settle(struct backup_runs *all, struct locals *locals, struct context *c,
                         struct turn *t);
-/* False: it answers something else. */
+/* Records a task's result. Returns false if the event is not for this module. */
 bool backup_runs_answered(struct backup_runs *all, const struct event_data_moved *e);
 
 #endif

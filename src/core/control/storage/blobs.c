@@ -10,15 +10,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define UPLOADS_MAX 256u /* parts that wait for the disk */
+#define UPLOADS_MAX 256u /* max uploaded parts waiting to be written */
 
 struct blob_transfer {
     struct blob_transfer *next;
     uint8_t digest[BLOB_DIGEST_LEN];
-    uint64_t number; /* 0: a fetch that has failed, or found no host */
+    uint64_t number; /* 0 if a fetch has failed or found no source */
     kith_time retry_us;
     struct stored_row row;
-    bool upload, last; /* a part of an upload, and its last one */
+    bool upload, last; /* this is a part of an upload; it is the final part */
     struct waiter client;
 };
 
@@ -61,7 +61,7 @@ static bool is_live_copy(const struct context *c, const struct turn *t, const st
     for (const struct member *m = members_first((c)->catalog.members); m;                          \
          m = members_next((c)->catalog.members, m))
 
-/* ---- from another host ---- */
+/* ---- fetching from another host ---- */
 
 static void fetch(struct blobs *b, struct context *c, struct turn *t, struct bytes digest,
                   bool transient)
@@ -116,7 +116,7 @@ bool blobs_want_all(struct blobs *b, struct context *c, struct turn *t,
     return all;
 }
 
-/* ---- from a client ---- */
+/* ---- client requests ---- */
 
 struct blob_copies blobs_copies(const struct context *c, const struct turn *t, struct bytes digest)
 {
@@ -244,7 +244,7 @@ bool blobs_answered(struct blobs *b, struct context *c, struct turn *t,
     return true;
 }
 
-/* ---- how many copies there are ---- */
+/* ---- replication ---- */
 
 static struct bytes blob_of(const struct row *row)
 {
@@ -287,7 +287,7 @@ static void replicate(struct blobs *b, struct context *c, struct turn *t)
     }
 }
 
-/* ---- what nothing refers to ---- */
+/* ---- garbage collection ---- */
 
 static int compare_digests(const void *a, const void *b)
 {
@@ -300,7 +300,7 @@ static void add_reference(struct buf *all, struct bytes digest)
         buf_append(all, digest.data, digest.len);
 }
 
-/* Earlier versions count, since a rollback needs their files. Sorted. */
+/* Collects the referenced digests, sorted. Includes earlier versions, because a rollback needs their files. */
 static void list_references(struct buf *all, const struct context *c, const struct turn *t)
 {
     const struct volumes *volumes = &c->catalog.volumes;
@@ -381,7 +381,7 @@ kith_time blobs_settle(struct blobs *b, struct context *c, struct turn *t)
         }
         drop(at);
         b->counted = false;
-        c->dirty = true; /* an instance that still needs it asks again */
+        c->dirty = true; /* an instance that still needs the blob requests it again */
     }
     if (!b->counted)
         replicate(b, c, t);

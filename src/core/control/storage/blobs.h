@@ -1,11 +1,12 @@
 #ifndef KITH_CONTROL_BLOBS_H
 #define KITH_CONTROL_BLOBS_H
 /*
- * Blobs are archives that clients upload, named by their SHA-256: the files that are shipped with a version, and what a
- * new volume starts with. Table stored says which hosts have each. A host fetches one from another when it needs it.
+ * Blobs are archives that clients upload, named by their SHA-256: the files that are shipped with a version, and the
+ * initial contents of a new volume. Table `stored` lists the hosts that have each blob. Other hosts fetch it on demand.
  *
  * Shipped files have BLOBS_COPIES copies on live hosts, so that a service can fail over with them. A transient blob
- * only seeds a volume and has one. A host deletes its copy once nothing has referred to it for some time.
+ * only seeds a volume, and has a single copy. A host deletes its copy after it has been unreferenced for BLOBS_KEEP, or
+ * BLOBS_KEEP_TRANSIENT.
  */
 #include "core/control/common/reply.h"
 #include "core/wire/gen/service.h"
@@ -21,30 +22,31 @@
 struct context;
 struct blob_transfer;
 
-struct blobs {                       /* a zeroed one is valid */
+struct blobs {                       /* valid when zeroed */
     struct blob_transfer *transfers; /* uploads and fetches */
-    bool counted; /* the copies were counted after the last change of table stored or of a member */
+    /* Replica counts were checked after the last change to table `stored` or to a member. */
+    bool counted;
     kith_time sweep_us;
 };
 
 void blobs_deinit(struct blobs *b);
 
-/* Whether this host has it. If not, it is fetched. */
+/* Returns whether this host has the blob. If not, starts fetching it. */
 bool blobs_want(struct blobs *b, struct context *c, struct turn *t, struct bytes digest,
                 bool transient);
-/* The same for all files that are shipped with a version. */
+/* Like blobs_want(), for all files that are shipped with a version. */
 bool blobs_want_all(struct blobs *b, struct context *c, struct turn *t,
                     const struct service_spec *spec);
 struct blob_copies blobs_copies(const struct context *c, const struct turn *t, struct bytes digest);
 
-/* Messages put_blob and get_blob. */
+/* Handlers of the requests put_blob and get_blob. */
 void blobs_put(struct blobs *b, struct context *c, struct turn *t, const struct incoming *in);
 void blobs_get(const struct context *c, struct turn *t, const struct incoming *in);
 
-/* False: it is the answer to something else. */
+/* Handles a transfer's result. Returns false if the event is not for this module. */
 bool blobs_answered(struct blobs *b, struct context *c, struct turn *t,
                     const struct event_data_moved *e);
-/* Returns when to come again. */
+/* Retries, replicates and collects garbage. Returns the next deadline. */
 kith_time blobs_settle(struct blobs *b, struct context *c, struct turn *t);
 
 #endif

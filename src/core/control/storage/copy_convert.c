@@ -6,8 +6,8 @@
 #include "core/control/storage/copy_work.h"
 #include "core/control/storage/stored_rows.h"
 
-#define LIVE_PASSES  2 /* the second copies what has changed during the first */
-#define SWITCH_TRIES 2 /* one that was killed may have had its effect, which the next one finds */
+#define LIVE_PASSES  2 /* the second pass copies the changes made during the first */
+#define SWITCH_TRIES 2 /* a killed attempt may have succeeded, which the retry detects */
 
 static bool converts_with(const struct volume *v, const struct volume *first)
 {
@@ -26,18 +26,18 @@ static bool is_abandoned(const struct volume_work *w, const struct volume *v)
            ulid_equal(&row.abandoned, &v->move);
 }
 
-/* ---- its beginning ---- */
+/* ---- planning a conversion ---- */
 
 struct plan {
     const struct volume **volumes;
     uint32_t volumes_n;
     struct copies_spec policy;
-    const struct volume *pooled; /* the one whose set the others join; NULL: none */
-    uint32_t changes;            /* volumes that are not where they should be */
+    const struct volume *pooled; /* the volume whose copy set the others join, or NULL */
+    uint32_t changes;            /* number of volumes to convert */
     kith_time pause_us;
 };
 
-/* False: the group cannot be converted now. */
+/* Returns false if the group cannot be converted now. */
 static bool make_plan(struct plan *p, struct volume_work *w, const struct volume_group *group)
 {
     *p = (struct plan){
@@ -139,7 +139,7 @@ static void consider(struct volume_work *w, struct bytes name)
             if (pause_before(w, &p, v) > p.pause_us)
                 p.pause_us = pause_before(w, &p, v);
             p.changes++;
-        } else if (v->conversion_failed) { /* it is not asked for any more */
+        } else if (v->conversion_failed) { /* the conversion is no longer needed */
             volume_draft_edit(&w->draft, v)->conversion_failed = false;
             volume_draft_edit(&w->draft, v)->note = (struct bytes){0};
         }
@@ -153,14 +153,14 @@ static void consider(struct volume_work *w, struct bytes name)
         begin(w, &p);
 }
 
-/* ---- its steps ---- */
+/* ---- running a conversion ---- */
 
 static void run(struct volume_work *w, struct task *task, enum pool_task what,
                 const struct volume *v)
 {
     const struct task *live = tasks_get(w->tasks, w->turn, TASK_PREPARE, &v->id, &v->move);
 
-    /* The row makes this host clean up if the set never comes to exist. */
+    /* The row makes this host clean up if the set is never created. */
     if (!ulid_is_zero(&v->next_set)) {
         struct copy_row row = copy_work_row(w, &w->context->self, &v->next_set);
 
@@ -175,7 +175,7 @@ static void run(struct volume_work *w, struct task *task, enum pool_task what,
                   /* from= */ NULL);
 }
 
-/* A run of a job is allowed to finish, and an instance to complete its start. */
+/* The switch waits for a running job to finish, and for a starting instance. */
 static bool is_busy(const struct volume_work *w, const struct volume *v)
 {
     struct local *i;
@@ -237,8 +237,9 @@ static void arrive(struct volume_work *w, const struct volume *v)
     next->note = (struct bytes){0};
 }
 
-/* The failure may be decided without this host hearing of it before a crash, and the volume has to be in its old place
- * then. So it is proposed only once a row on disk rules out another attempt. */
+/* Records on disk that the switch must not be retried, and returns true once that write has finished. Only then may
+ * the failure be proposed: consensus may commit it while this host crashes without learning so, and the volume must
+ * then stay in its old location. */
 static bool abandon(struct volume_work *w, const struct volume *v)
 {
     struct task *flush = tasks_get(w->tasks, w->turn, TASK_FLUSH, &v->id, &v->move);
@@ -253,12 +254,13 @@ static bool abandon(struct volume_work *w, const struct volume *v)
     return flush->state == TASK_DONE || flush->state == TASK_FAILED;
 }
 
-/* Returns whether it has ended. */
+/* Returns true once the switch has succeeded or was abandoned. */
 static bool switch_volume(struct volume_work *w, const struct volume *v, bool unused)
 {
     struct task *task = tasks_get(w->tasks, w->turn, TASK_SWITCH, &v->id, &v->move);
 
-    (void)tasks_get(w->tasks, w->turn, TASK_PREPARE, &v->id, &v->move); /* for its result */
+    /* Keeps the task's result alive. */
+    (void)tasks_get(w->tasks, w->turn, TASK_PREPARE, &v->id, &v->move);
     if (task->failures >= SWITCH_TRIES || is_abandoned(w, v))
         return abandon(w, v);
     if (unused && is_open(w, v) && (task->state == TASK_NEW || task->state == TASK_FAILED))
@@ -275,7 +277,7 @@ static void copy_last(struct volume_work *w, const struct volume *first)
     unused &= !mounting_is_used(w->locals, v->name);
     CONVERSION_FOREACH(v, w, first)
     ended &= switch_volume(w, v, unused);
-    if (!ended || w->draft.items) /* a sibling's pool may be changing */
+    if (!ended || w->draft.items) /* the draft may change the pool of another volume in the set */
         return;
     CONVERSION_FOREACH(v, w, first)
     {
@@ -290,7 +292,7 @@ static void copy_last(struct volume_work *w, const struct volume *first)
     volume_draft_close(&w->draft);
 }
 
-/* An operator has promoted the set that it was to join. */
+/* Fails the conversion if the target set has been promoted to a new generation meanwhile. */
 static bool fail_if_left_behind(struct volume_work *w, const struct volume *v)
 {
     const struct volume *sibling = copy_set_first(w->draft.base, &v->next_set);

@@ -1,21 +1,24 @@
 #ifndef KITH_CONTROL_COPY_CONVERT_H
 #define KITH_CONTROL_COPY_CONVERT_H
 /*
- * Brings the volumes of a group into one copy set when a service asks for copies, and back into plain directories when
- * none does any more. Volumes that no service mounts stay as they are, so `kith down` keeps their copies.
+ * Converts the volumes of a group into one copy set when a service requests copies, and back into plain directories
+ * when no service does. Volumes that no service mounts are unchanged, so `kith down` keeps their copies.
  *
- *   ready      -> converting   by the home, as all steps
- *   converting -> switching    all but the latest changes are copied
- *   switching  -> ready        their users have stopped, and each volume is in its new place, or still in its old one
+ * The volumes' home host makes all state transitions:
+ * - ready -> converting: the data is copied while the services run.
+ * - converting -> switching: all but the latest changes have been copied.
+ * - switching -> ready: the services have stopped, and each volume is in its new location or, after a failure, still in
+ *   its old one.
  *
- * After a failure the services go on, the volume's note has the reason, and the home tries again.
+ * After a failure the services continue, the volume's note has the reason, and the home retries.
  */
 #include "core/control/storage/volume_work.h"
 
-#define CONVERT_RETRY        (1 * KITH_MIN)
-#define CONVERT_RETRY_SWITCH (1 * KITH_HOUR) /* each such attempt stops the services */
-#define CONVERT_LEAVE                                                                              \
-    (10 * KITH_SEC) /* before copies are given up: `kith down` removes one service at a time */
+#define CONVERT_RETRY (1 * KITH_MIN)
+/* Long, because each switch attempt stops the services. */
+#define CONVERT_RETRY_SWITCH (1 * KITH_HOUR)
+/* Delay before volumes leave the pool, because `kith down` removes one service at a time. */
+#define CONVERT_LEAVE (10 * KITH_SEC)
 
 void copy_convert_settle(struct volume_work *w);
 

@@ -7,18 +7,18 @@
 #include "core/control/storage/copy_work.h"
 #include "core/control/storage/write_lease.h"
 
-#define LEASE_HEARD                                                                                \
-    (1 * KITH_SEC) /* after a renewal, until it is in the files that kith-run reads */
+/* Time for a lease renewal to reach the files that kith-run reads. */
+#define LEASE_HEARD (1 * KITH_SEC)
 
-/* One look at one set. */
+/* Context for processing one copy set. */
 struct visit {
     struct volume_work *w;
     const struct volume *first;
-    struct ulid *volumes; /* but those that are switching, whose place is not known */
+    struct ulid *volumes; /* excludes switching volumes, whose location is unknown */
     uint32_t volumes_n;
     bool used, switching;
-    const struct volume
-        *renamed; /* a data directory that has been replaced, and so has another path */
+    /* A data directory that has been replaced, and so has a different path. */
+    const struct volume *renamed;
     int64_t now_ms;
 };
 
@@ -85,7 +85,8 @@ static enum task_state open_set(const struct visit *at)
 
 /* ---- snapshots ---- */
 
-/* A host that has not received anything of this generation may have only its base in common with this one. */
+/* Adds the snapshots that `node` needs to `keep`. A host without a snapshot of this generation may share only the
+ * generation's base with this host. */
 static void keep_for(const struct visit *at, const struct ulid *node, struct ulid *keep,
                      uint32_t *n)
 {
@@ -138,7 +139,7 @@ static bool is_restored(const struct visit *at)
     return found && lock->mode == DATA_LOCK_REPLACE && !lock->labelled;
 }
 
-/* Otherwise a failover would undo the restore without a word. */
+/* Marks the existing copies as outdated. Otherwise a failover would silently undo the restore. */
 static void outdate_copies(const struct visit *at)
 {
     struct task *once = task_of(at, TASK_RESTORING, &at->first->pool.generation);
@@ -212,7 +213,7 @@ static void snapshot_once(const struct visit *at, struct task *task)
         take_snapshot(at, task);
 }
 
-/* Returns whether to wait. */
+/* Returns whether the shutdown must keep waiting. */
 static bool send_final(const struct visit *at)
 {
     const struct volume_pool *pool = &at->first->pool;
@@ -286,7 +287,7 @@ static uint32_t count_copies(const struct volume_work *w, const struct ulid *nod
     return count;
 }
 
-/* Known only of a host that has a part in some set. */
+/* Whether the host's pool lacks btrfs. This is known only for hosts that take part in some set. */
 static bool has_plain_pool(struct volume_work *w, const struct ulid *node)
 {
     const struct row *row = state_first(w->turn->state, TABLE_ID_COPY, ulid_bytes(node));
@@ -305,7 +306,7 @@ static bool find_standby(const struct visit *at, const struct volume_group *grou
     for (const struct member *m = members_first(all); m; m = members_next(all, m)) {
         uint32_t count = count_copies(at->w, &m->id);
 
-        if (has_plain_pool(at->w, &m->id)) /* after all hosts with btrfs */
+        if (has_plain_pool(at->w, &m->id)) /* rank it after all hosts with btrfs */
             count += at->w->draft.base->count + 1;
 
         if (count < fewest && !copy_is_standby(at->first, &m->id) &&
@@ -317,7 +318,7 @@ static bool find_standby(const struct visit *at, const struct volume_group *grou
     return fewest != UINT32_MAX;
 }
 
-/* A live host gives up its copy only when enough others have a recent one. */
+/* A live standby is dropped only when enough others have a recent copy. */
 static void choose_standbys(const struct visit *at, const struct volume_group *group,
                             struct volume_pool *pool)
 {
@@ -350,7 +351,7 @@ static void choose_standbys(const struct visit *at, const struct volume_group *g
 
 /* ---- automatic failover ---- */
 
-/* Whether every writer runs by the lease, also after a crash of this daemon. */
+/* Whether the lease is enforced on every writer, even if this daemon crashes. */
 static bool is_armed(const struct visit *at)
 {
     struct volume_work *w = at->w;

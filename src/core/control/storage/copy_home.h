@@ -1,24 +1,29 @@
 #ifndef KITH_CONTROL_COPY_HOME_H
 #define KITH_CONTROL_COPY_HOME_H
 /*
- * The home of a copy set: it opens the set, takes its snapshots, chooses its standbys, and switches automatic failover
- * on and off. When the host shuts down, it takes a final snapshot after the writers have stopped.
+ * The duties of a copy set's home, the host with its writable data. The home opens the set, takes its snapshots,
+ * chooses its standbys, and enables or disables automatic failover. On shutdown, it takes a final snapshot after the
+ * writers have stopped.
  */
 #include "core/control/storage/volume_work.h"
 
-#define COPY_MOVE_EVERY (1 * KITH_SEC)  /* between snapshots while the set is about to move */
-#define COPY_IDLE       (1 * KITH_SEC)  /* without a writer, so that a restart causes no pass */
-#define COPY_TIDY_EVERY (1 * KITH_HOUR) /* without standbys a pass only deletes what is left over */
-#define COPY_RETURN_WAIT                                                                           \
-    (3 * KITH_SEC) /* after a reboot without a lease, for news of a promotion */
-#define COPY_FINAL_WAIT (30 * KITH_SEC) /* until the standbys have the final snapshot */
-#define COPY_KEEP_ABSENT                                                                           \
-    (24 * KITH_HOUR) /* a standby that is down needs only the changes for so long */
-/* After so many failing standbys beyond the wanted number no further host is tried: the cause is not theirs. */
+#define COPY_MOVE_EVERY (1 * KITH_SEC) /* snapshot interval while the set is about to move */
+/* Time without a writer before an extra snapshot, so that a mere restart triggers none. */
+#define COPY_IDLE (1 * KITH_SEC)
+/* Interval without standbys, where a pass only deletes leftovers. */
+#define COPY_TIDY_EVERY (1 * KITH_HOUR)
+/* After a reboot, a home without a lease waits this long to learn of a promotion. */
+#define COPY_RETURN_WAIT (3 * KITH_SEC)
+#define COPY_FINAL_WAIT  (30 * KITH_SEC) /* timeout for the standbys to fetch the final snapshot */
+/* A standby that is down stays listed until its copy is this old, so that it can catch up incrementally. */
+#define COPY_KEEP_ABSENT (24 * KITH_HOUR)
+/* No further standby is added once the failing standbys exceed the desired count by more than this: the cause is
+ * probably elsewhere. */
 #define COPY_POOR_SPARE 1
 
-/* Whether this host has returned from a clean shutdown, and cannot tell yet whether the set has failed over. Nothing
- * may touch the set then: even a snapshot makes it look newer than the promoted copy, and it would be kept aside. */
+/* Whether this host has restarted after a clean shutdown, and does not know yet whether the set has failed over. The
+ * set must not be touched then: even a snapshot would make it appear newer than the promoted copy, and it would be
+ * retained as diverged data. */
 bool copy_home_may_be_replaced(struct volume_work *w, const struct volume *first);
 
 /* Returns whether a shutdown has to wait. */

@@ -33,9 +33,9 @@ static struct backup_order order_of(const struct task *task, struct arena *mem)
     return order;
 }
 
-/* ---- answers ---- */
+/* ---- results ---- */
 
-/* What both kinds of result have in common. Zeroed after a failure. */
+/* Decodes a pool result, or converts a snapshot result into one. Zeroed after a failure. */
 static struct pool_result result_of(const struct task *task, const struct event_data_moved *e,
                                     struct arena *mem)
 {
@@ -103,7 +103,7 @@ static void unlock(struct volume_work *w, struct locals *locals)
     w->context->dirty = true;
 }
 
-/* False: one of them is starting or stopping. */
+/* Returns false if a writer is starting or stopping, or there are too many. */
 static bool list_writers(struct volume_work *w, struct locals *locals, const struct data_lock *lock,
                          struct backup_order *order)
 {
@@ -152,7 +152,7 @@ void copy_pause_settle(struct volume_work *w, struct locals *locals)
 {
     const struct data_lock *lock = &w->context->data_lock;
 
-    /* What has waited for the lock gets the next step, before another pause begins. */
+    /* Yield for one step, so that other waiters can take the lock before the next pause. */
     if (lock->mode == DATA_LOCK_CAPTURE && !ulid_is_zero(&lock->set) && !is_pausing(w)) {
         unlock(w, locals);
         (void)volume_work_is_due(w, w->turn->now_us + KITH_MS);

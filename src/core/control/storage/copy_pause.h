@@ -3,22 +3,23 @@
 /*
  * Pauses the writers of a copy set for a snapshot in a plain pool (workload/storage/pool_mirror.h).
  *
- * A task in the pool may answer that it needs a pause. It then stays TASK_RUNNING for its owner. Once no writer is
- * starting or stopping, its order is repeated with the instances to pause. Until the second answer it holds the host's
- * data lock, so nothing starts on the set, and the health checks of its instances are suspended.
+ * A pool task may report that it needs a pause. To its owner it then stays TASK_RUNNING. Once no writer is starting or
+ * stopping, the order is resent with the instances to pause. The task holds the host's data lock until its second
+ * result, so nothing starts on the set, and the health checks of the set's instances are suspended.
  */
 #include "core/control/storage/volume_work.h"
 
-#define COPY_PAUSE_MAX_MS          10000 /* then the instances are continued, and the task fails */
-#define COPY_PAUSE_INTERVAL        20 /* the next regular snapshot waits so many times the last pause */
+#define COPY_PAUSE_MAX_MS 10000 /* after this, the instances resume and the task fails */
+/* The next periodic snapshot waits at least this multiple of the last pause. */
+#define COPY_PAUSE_INTERVAL        20
 #define COPY_PAUSE_INTERVAL_MOVING 4
 
-/* Emits the effect for the task, and keeps it for a repetition. */
+/* Emits the task's effect, and saves the order for resending. */
 void copy_pause_run(struct volume_work *w, struct task *task, const struct effect_data_backup *e);
-/* Before tasks_answered(). True: the answer asks for a pause, and is not the task's end. */
+/* Call before tasks_on_result(). Returns true if the result requests a pause, so the task has not finished. */
 bool copy_pause_answered(struct tasks *tasks, const struct turn *t,
                          const struct event_data_moved *e);
-/* After the owners of the tasks have asked for them, and before tasks_sweep(). */
+/* Call after the owners of the tasks have called tasks_get(), and before tasks_sweep(). */
 void copy_pause_settle(struct volume_work *w, struct locals *locals);
 
 #endif

@@ -19,7 +19,8 @@ struct task *copy_standby_fetch_task(struct volume_work *w, const struct volume 
     return tasks_get(w->tasks, w->turn, TASK_FETCH, &v->pool.set, &copy_work_first(w, v)->move);
 }
 
-/* Why a service could not start here; empty: all could. */
+/* Runs preflight checks for the set's services. Returns why one of them could not start on this host, or an empty
+ * string. */
 static struct bytes probe_services(struct volume_work *w, const struct volume *first)
 {
     const struct catalog *c = &w->context->catalog;
@@ -54,8 +55,8 @@ static bool is_used(const struct volume_work *w, const struct volume *first)
     return used;
 }
 
-/* Whether this host may have proposed to take over from its copy. That proposal can be decided for as long as the table
- * of volumes does not change, so the copy has to stay. */
+/* Whether this host may have proposed a takeover from its copy. Consensus can commit that proposal as long as the
+ * volume table is unchanged, so the copy must not be replaced. */
 static bool may_take_over(const struct volume_work *w, const struct volume *first,
                           const struct copy_snapshot *copy)
 {
@@ -92,7 +93,7 @@ static void fetch(struct volume_work *w, const struct volume *first)
         return;
     struct ulid base = is_used(w, first) ? (struct ulid){0} : pool->base;
 
-    if (next.time_ms > now_ms) /* the home's clock is ahead, and the copy must not look younger */
+    if (next.time_ms > now_ms) /* the home's clock is ahead; do not understate the copy's age */
         next.time_ms = now_ms;
     copy_work_run(
         w, task,
@@ -106,7 +107,7 @@ static void fetch(struct volume_work *w, const struct volume *first)
         &first->home);
 }
 
-/* ---- taking over ---- */
+/* ---- failover ---- */
 
 static void promote(struct volume_work *w, const struct volume *first)
 {
@@ -162,7 +163,7 @@ static void watch_home(struct volume_work *w, const struct volume *first)
         promote(w, first);
 }
 
-/* ---- sets that this host has no part in ---- */
+/* ---- cleanup of sets in which this host has no role ---- */
 
 static bool has_part(const struct volume_work *w, const struct ulid *set)
 {
@@ -181,7 +182,7 @@ static bool has_part(const struct volume_work *w, const struct ulid *set)
     return false;
 }
 
-/* A data directory that was purged after it had ceased to be a volume. NULL: there is none. */
+/* Finds a retained data directory that is no longer a volume and has been purged. Returns NULL if there is none. */
 static const struct ulid *find_purged(const struct volume_work *w, const struct copy_row *row)
 {
     for (uint32_t k = 0; k < row->aside_volumes_n; k++) {
@@ -262,6 +263,7 @@ void copy_standby_settle(struct volume_work *w)
         fetch(w, v);
         watch_home(w, v);
     }
-    if (w->draft.base->number) /* a host that has lost its registry may get its rows first */
+    /* A host that lost its state may receive its rows before the volume table. */
+    if (w->draft.base->number)
         drop_others(w);
 }

@@ -11,7 +11,8 @@
 #include "core/control/storage/volume_work.h"
 
 #define COPY_PROBE_RETRY (1 * KITH_MIN)
-#define COPY_ASIDE_LOOK  (10 * KITH_MIN) /* whether an operator has deleted what was kept aside */
+/* Interval for checking whether an operator has deleted retained data. */
+#define COPY_ASIDE_LOOK (10 * KITH_MIN)
 
 void copy_standby_settle(struct volume_work *w);
 

@@ -12,9 +12,9 @@ static const struct placement *first_placement(const struct service *s)
     return s ? catalog_placement(s, &first) : NULL;
 }
 
-/* ---- entering ---- */
+/* ---- registering ---- */
 
-/* Data that move as a slot's, or have to follow named volumes, arrive first. */
+/* Data that is moving with its slot, or must follow named volumes, is registered only after it has arrived. */
 static bool stays_here(const struct volume_work *w, const struct service_spec *spec,
                        const struct placement *p)
 {
@@ -80,8 +80,9 @@ static void create(struct volume_work *w, const struct volume *v)
 
 /* ---- releasing ---- */
 
-/* The placement takes over, so it has to know where the data are. A host in `leftovers` would delete data that have
- * moved there as the slot's. A former home that still has its row would take its outdated data for the slot's. */
+/* After the release, the placement tracks the data, so it must have the correct location. A host in `leftovers`
+ * would delete the data if the slot moved there. A previous home that still has its row would mistake its outdated
+ * data for the slot's. */
 static bool may_release(struct volume_work *w, const struct volume *v)
 {
     if (v->state != VOLUME_STATE_READY || volume_is_pooled(v) || v->leftovers_n ||
@@ -98,9 +99,9 @@ static bool may_release(struct volume_work *w, const struct volume *v)
            (ulid_equal(&placed.node, &v->home) && ulid_equal(&placed.lineage, &v->id));
 }
 
-/* ---- each of them ---- */
+/* ---- reconciling ---- */
 
-/* Whether the placement, as this host knows it, has the data here. */
+/* Whether the local view of the placement has the data on this host. */
 static bool is_placed_here(struct volume_work *w, const struct volume *v)
 {
     const struct placement *p = first_placement(volume_work_user(w, v));

@@ -22,7 +22,7 @@ bool image_catalog_concerns(const struct row *spec)
 
 /* ---- hosts ---- */
 
-/* Goes round the members once, from this host on. NULL at the end. */
+/* Iterates once around the ring of other live members, starting after this host. Returns NULL at the end. */
 static const struct member *next_other(const struct context *c, const struct member *m)
 {
     const struct members *members = c->catalog.members;
@@ -88,7 +88,7 @@ static void add_service(struct listing *l, const struct service *s)
         add_version(l, s, &before);
 }
 
-/* Of equal references, a current one comes first. */
+/* Among equal references, a current image sorts first. */
 static int compare_images(const void *a, const void *b)
 {
     const struct named_image *x = a, *y = b;
@@ -109,7 +109,7 @@ static void sort_unique(struct listing *l)
     l->count = n;
 }
 
-/* ---- who has them ---- */
+/* ---- holders ---- */
 
 static int compare_to_reference(const void *reference, const void *image)
 {
@@ -117,7 +117,7 @@ static int compare_to_reference(const void *reference, const void *image)
                          ((const struct named_image *)image)->reference);
 }
 
-/* NULL: no service names the image of this row. */
+/* Returns NULL if the row's image is not in the listing. */
 static struct named_image *image_of(const struct listing *l, const struct row *row)
 {
     struct arena mem = {0};
@@ -132,7 +132,7 @@ static struct named_image *image_of(const struct listing *l, const struct row *r
     return ret;
 }
 
-/* `m` NULL: this host. */
+/* Records the images that member `m` has, or this host if `m` is NULL. */
 static void read_rows(const struct listing *l, const struct context *c, const struct member *m)
 {
     struct bytes node = ulid_bytes(m ? &m->id : &c->self);
@@ -148,7 +148,8 @@ static void read_rows(const struct listing *l, const struct context *c, const st
     }
 }
 
-/* After the holders: any other host may have the layout in its file system. Returns how many are listed. */
+/* Appends the other hosts after the holders, because any host may have the OCI layout in its file system. Returns
+ * the total count. */
 static uint32_t add_other_hosts(const struct context *c, struct named_image *image)
 {
     uint32_t n = image->holders;

@@ -1,34 +1,35 @@
 #ifndef KITH_CONTROL_IMAGE_CATALOG_H
 #define KITH_CONTROL_IMAGE_CATALOG_H
-/* Lists the container images that services name, and the hosts that have them, from the state. */
+/* Derives from the cluster state which container images the services use, and which hosts have them. */
 #include "core/control/common/image_rows.h"
 
-#define IMAGE_CATALOG_HOLDERS 8u /* that a host asks for one image, at most */
+#define IMAGE_CATALOG_HOLDERS 8u /* max source hosts listed per image */
 
 struct named_image {
     struct bytes reference;
-    bool current;                  /* of a version that is to run, and not only of a rollback */
-    const struct service *service; /* one that names it; may be NULL */
-    bool here;                     /* this host has it */
-    uint32_t holders;              /* other live hosts that have it; 0 if it is not pinned */
-    struct image_host *hosts;      /* those come first; NULL: it is not passed between hosts */
+    bool current;                  /* used by a desired version, not only kept for a rollback */
+    const struct service *service; /* one of the services that use the image; may be NULL */
+    bool here;                     /* this host has the image */
+    uint32_t holders;         /* number of other live hosts with the image; 0 if it is not pinned */
+    struct image_host *hosts; /* sources, holders first; NULL if hosts do not share the image */
 };
 
 struct named_images {
     struct image_catalog catalog;
-    struct named_image *items; /* as many as catalog.images, in the same order: by reference */
+    struct named_image *items; /* parallel to catalog.images, sorted by reference */
 };
 
-/* Whether a row of table spec names an image. */
+/* Whether a row of table `spec` refers to an image. */
 bool image_catalog_concerns(const struct row *spec);
 
-/* For each of these services: the images of the version that is to run, of the one before it, and of the one that was
- * applied last. A stopped service counts. Also all of pushed_tags_kept(). In mem. */
+/* Lists the images of each service's desired version, its predecessor and the last applied version, even if the
+ * service is stopped. Adds all images of pushed_tags_kept(). Allocates in `mem`. */
 struct named_images image_catalog_make(const struct context *c, const struct turn *t,
                                        const struct ulid *services, size_t count,
                                        struct arena *mem);
 
-/* Up to `most` other live hosts, in the order of their ids from this host's on, so that hosts ask different ones. */
+/* Lists up to `max` other live hosts, and returns their number. They are in id order starting after this host, which
+ * spreads the requests of different hosts. */
 uint32_t image_catalog_others(const struct context *c, struct image_host *ret, uint32_t most);
 
 #endif

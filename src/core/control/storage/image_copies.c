@@ -13,12 +13,12 @@
 #include <string.h>
 
 #define ID_BYTES  sizeof(struct ulid)
-#define PRUNE_KEY "images/prune" /* of table cluster; each write is a request */
+#define PRUNE_KEY "images/prune" /* in table `cluster`; each write requests a prune */
 
 struct standby_copy {
     struct standby_copy *next;
     struct buf reference;
-    uint64_t number; /* 0: it waits until due_us */
+    uint64_t number; /* identifies the running copy; 0 while waiting for due_us */
     kith_time due_us, pause_us;
 };
 
@@ -50,7 +50,7 @@ static uint64_t order(struct context *c, struct turn *t, enum images_task task, 
 
 /* ---- services with images ---- */
 
-/* The offset of the first id that is not less than this one. */
+/* Binary search: returns the byte offset of the first id that is not less than `id`. */
 static size_t find_service(const struct buf *ids, const uint8_t *id)
 {
     size_t low = 0, high = ids->len / ID_BYTES;
@@ -155,7 +155,7 @@ static bool could_take_over(const struct context *c, const struct named_image *i
     return m && spec && tags_allow(m, spec) && !drains_has(&c->drains, &m->id);
 }
 
-/* How many live hosts without the image come before this one. Those that could run its service come first. */
+/* This host's rank among the live hosts without the image. Hosts that could run the image's service rank first. */
 static uint32_t turn_of(const struct context *c, const struct named_image *image)
 {
     const struct members *members = c->catalog.members;
@@ -178,7 +178,7 @@ static uint32_t turn_of(const struct context *c, const struct named_image *image
     return before;
 }
 
-/* How many more hosts should have it for a failover. */
+/* How many more hosts should have the image for a failover. */
 static uint32_t standbys_missing(const struct context *c, const struct named_image *image)
 {
     uint32_t standbys = 0;
@@ -206,7 +206,7 @@ static uint64_t size_of(const struct context *c, const struct turn *t,
     return bytes;
 }
 
-/* What is left of this host's budget after the standby copies that it has. */
+/* This host's remaining disk budget for standby copies, in bytes. */
 static uint64_t budget_left(const struct context *c, const struct turn *t,
                             const struct named_images *named)
 {
@@ -224,7 +224,8 @@ static uint64_t budget_left(const struct context *c, const struct turn *t,
     return used < budget ? budget - used : 0;
 }
 
-/* When this host is to copy it; KITH_NEVER: it is not. Takes its size from *budget. */
+/* The delay before this host copies the image, or KITH_NEVER if it should not. Deducts the size of a standby copy
+ * from *budget. */
 static kith_time delay_of(const struct context *c, const struct turn *t,
                           const struct named_image *image, uint64_t *budget)
 {
@@ -251,7 +252,7 @@ static kith_time delay_of(const struct context *c, const struct turn *t,
     return IMAGE_COPIES_DELAY + (turn < at_once ? 0 : turn - at_once + 1) * IMAGE_COPIES_TURN;
 }
 
-/* Unlinks it from the list. NULL: it is not there. */
+/* Unlinks and returns the entry for `reference`, or NULL if there is none. */
 static struct standby_copy *take_copy(struct standby_copy **at, struct bytes reference)
 {
     while (*at && !bytes_equal(buf_bytes(&(*at)->reference), reference))
@@ -289,7 +290,7 @@ static void plan_copies(struct image_copies *all, const struct context *c, const
         drop_copy(&former);
 }
 
-/* One at a time: nothing waits for them. */
+/* Runs one copy at a time, because copies are background work. Returns the next deadline. */
 static kith_time start_copy(struct image_copies *all, struct context *c, struct turn *t)
 {
     struct standby_copy *first = all->copies;

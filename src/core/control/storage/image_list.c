@@ -6,7 +6,7 @@
 
 #include <stdlib.h>
 
-/* Something that is known about an image. */
+/* One fact about an image: a host has it, a service uses it, or the catalog keeps it. */
 struct fact {
     struct bytes reference;
     struct bytes host, service;
@@ -61,7 +61,7 @@ static int compare_facts(const void *a, const void *b)
     return order ? order : bytes_compare(x->service, y->service);
 }
 
-/* Takes the facts of the first one's image. Returns how many they are. */
+/* Merges the leading facts about the same image into *ret. Returns how many it consumed. */
 static size_t describe(struct image_info *ret, const struct fact *all, size_t n, struct arena *mem)
 {
     struct bytes reference = image_reference_plain(all[0].reference);

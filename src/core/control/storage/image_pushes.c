@@ -15,7 +15,7 @@ struct push_request {
     struct waiter client;
 };
 
-/* One request while it is taken. */
+/* Context for handling one request. The handle_*() functions return false if it cannot be decoded. */
 struct taking {
     struct image_pushes *all;
     struct context *c;
@@ -102,7 +102,7 @@ static bool take_lookup(struct taking *x)
 
 /* ---- changes ---- */
 
-/* False: the request has been refused. */
+/* Returns false after sending an error response. */
 static bool admit(struct taking *x, struct bytes reference)
 {
     if (!reference.len || !bytes_equal(reference, image_reference_pushed((struct image_owner){0},

@@ -11,12 +11,12 @@
 #include "core/control/common/reply.h"
 
 #define IMAGE_PUSHES_COPIES       2u
-#define IMAGE_PUSHES_REQUESTS_MAX 16u /* that wait for the disk */
+#define IMAGE_PUSHES_REQUESTS_MAX 16u /* max requests waiting for the disk */
 
 struct context;
 struct push_request;
 
-struct image_pushes { /* a zeroed one is valid */
+struct image_pushes { /* valid when zeroed */
     struct push_request *requests;
     uint32_t count;
 };
@@ -25,7 +25,7 @@ void image_pushes_deinit(struct image_pushes *all);
 
 void image_pushes_receive(struct image_pushes *all, struct context *c, struct turn *t,
                           const struct incoming *in);
-/* False: it is the answer to something else. */
+/* Handles a task's result. Returns false if the event is not for this module. */
 bool image_pushes_answered(struct image_pushes *all, struct context *c, struct turn *t,
                            const struct event_data_moved *e);
 

@@ -27,7 +27,7 @@ void image_tags_deinit(struct image_tags *all)
         drop(all, &all->requests);
 }
 
-/* One for each registry, which the same choice gives for all of its images. */
+/* Adds the registry logins without duplicates. All images of a registry use the same login. */
 static void add_logins(struct resolve_order *order, const struct context *c, struct turn *t,
                        const struct incoming *in)
 {

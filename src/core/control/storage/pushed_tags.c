@@ -56,7 +56,7 @@ struct bytes pushed_tags_pinned(const struct image_facts *image, struct arena *m
         &(struct container_spec){.image = image->pushed, .digest = image->digest}, mem);
 }
 
-/* Empty: the row cannot be read. */
+/* Returns an empty reference if the row is malformed. */
 static struct bytes pinned_of(const struct row *row, struct arena *mem)
 {
     struct stack_row tag;

@@ -17,7 +17,7 @@
 
 static const struct ulid none;
 
-/* One look at one set. */
+/* Context for processing one copy set. */
 struct visit {
     struct volume_work *w;
     struct locals *locals;
@@ -32,7 +32,7 @@ static struct task *task_of(struct tasks *tasks, const struct turn *t, const str
     return tasks_get(tasks, t, TASK_SAVE, set, set);
 }
 
-/* Its result is then still to be entered into the row. */
+/* Includes a finished task whose result has not been applied to the row yet. */
 static bool is_under_way(const struct task *task)
 {
     return task->state == TASK_RUNNING || task->state == TASK_DONE;
@@ -48,7 +48,7 @@ static bool is_restore(const struct volume_snapshot *s)
     return s && s->reason == SNAPSHOT_REASON_RESTORE;
 }
 
-/* ---- the versions of services ---- */
+/* ---- admission of service versions ---- */
 
 static bool is_admitted(const struct visit *at, const struct service *s)
 {
@@ -57,7 +57,7 @@ static bool is_admitted(const struct visit *at, const struct service *s)
     return own && ulid_equal(&own->version, &s->row.spec);
 }
 
-/* The snapshot that has to be restored before the service starts; zero: none. */
+/* The snapshot to restore before the service may start; zero if none. */
 static struct ulid owed_restore(const struct visit *at, const struct service *s)
 {
     const struct data_version *own = snapshot_version_of(&at->l.row, &s->id);
@@ -76,8 +76,8 @@ static bool owes_restore(const struct visit *at, const struct service *s)
 
 struct presence {
     bool waits;   /* an instance is about to start */
-    bool ends;    /* one is stopping */
-    bool started; /* one has a process of the present version */
+    bool ends;    /* an instance is stopping */
+    bool started; /* an instance already runs the current version */
 };
 
 static struct presence presence_of(const struct visit *at, const struct service *s)
@@ -96,7 +96,8 @@ static struct presence presence_of(const struct visit *at, const struct service 
     return p;
 }
 
-/* An automatic rollback is no update: its snapshot could displace the one from before the failed version. */
+/* An automatic rollback does not count as an update: its snapshot could evict the snapshot from before the failed
+ * version. */
 static bool is_update(struct visit *at, const struct service *s)
 {
     const struct state *state = at->w->turn->state;
@@ -126,7 +127,7 @@ static struct volume_snapshot *add_for(struct visit *at, const struct service *s
                                                         .source = source ? *source : none});
 }
 
-/* Why the last attempt has failed, unless it is time for the next one. */
+/* The error of the last failed attempt, or NULL if there is none or a retry is due. */
 static const char *recent_failure(struct visit *at, const struct service *s)
 {
     for (uint32_t k = at->l.row.snapshots_n; k-- > 0;) {
@@ -185,9 +186,9 @@ static void forget_removed_services(struct visit *at)
     at->l.row.versions_n = n;
 }
 
-/* ---- a pool that does not answer ---- */
+/* ---- timeouts of the pool ---- */
 
-/* Without the label nobody can tell whether a rollback has been carried out. */
+/* Only the label shows whether the restore for a rollback has been done. */
 static bool needs_label(const struct visit *at)
 {
     for (uint32_t k = 0; k < at->group.services_n; k++) {
@@ -204,7 +205,7 @@ static void stop_waiting(struct visit *at, const struct service *s)
     struct volume_snapshot *creating = snapshot_ledger_creating(&at->l);
 
     at->l.row.generation = at->l.first->pool.generation;
-    at->task->state = TASK_NEW; /* its answer is ignored, and the next task kills it */
+    at->task->state = TASK_NEW; /* the result is ignored, and the next task kills this one */
     if (at->keep && is_update(at, s)) {
         if (!creating || !ulid_equal(&creating->service, &s->id))
             creating = add_for(at, s, /* source= */ NULL);
@@ -244,7 +245,7 @@ static bool has_lock(const struct visit *at)
     return lock->mode == DATA_LOCK_REPLACE && ulid_equal(&lock->set, &at->l.set);
 }
 
-/* Returns whether nothing uses the data. */
+/* Returns true once the lock is held and no instance uses the data. */
 static bool lock(struct visit *at)
 {
     struct context *c = at->w->context;
@@ -265,7 +266,7 @@ static bool lock(struct visit *at)
     return has_lock(at);
 }
 
-/* An instance that had used up its restarts on the former data gets a new chance. */
+/* An instance that had exhausted its restarts on the previous data may start again. */
 static void unlock(struct visit *at)
 {
     struct context *c = at->w->context;
@@ -301,7 +302,8 @@ void snapshot_home_run(struct volume_work *w, struct task *task, const struct ul
     buf_deinit(&encoded);
 }
 
-/* An operator who restores a snapshot has chosen the data, also for a service that waited for others. */
+/* A manual restore also admits the services that were waiting for a different restore: the operator has chosen the
+ * data. */
 static void admit_after(struct visit *at, const struct volume_snapshot *s)
 {
     if (!ulid_is_zero(&s->service)) {
@@ -315,7 +317,7 @@ static void admit_after(struct visit *at, const struct volume_snapshot *s)
     }
 }
 
-/* The row has been written, and is not written again in this step. */
+/* The row was already written in this step, so changes made to it here affect only the label. */
 static void run(struct visit *at)
 {
     const struct volume_snapshot *creating = snapshot_creating(&at->l.row);
@@ -420,7 +422,8 @@ static void take_failure(struct visit *at)
 
 /* ---- one set ---- */
 
-/* The set has moved or failed over. The pool tells whether an interrupted restore has saved the former data. */
+/* The set has moved or failed over. The next comparison with the pool shows whether an interrupted restore has saved
+ * the previous data. */
 static void leave_generation(struct visit *at)
 {
     struct volume_snapshot *creating = snapshot_ledger_creating(&at->l);
@@ -487,7 +490,7 @@ static void act(struct visit *at, bool is_open)
         run(at);
 }
 
-/* A row of table copy makes this host delete the set's directory, and an empty pool. */
+/* Writing a row in table `copy` makes this host delete the set's directory, and the pool if it is empty. */
 static void retire(struct visit *at)
 {
     snapshot_ledger_delete(&at->l);

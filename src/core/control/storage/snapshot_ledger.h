@@ -1,6 +1,7 @@
 #ifndef KITH_CONTROL_SNAPSHOT_LEDGER_H
 #define KITH_CONTROL_SNAPSHOT_LEDGER_H
-/* This host's row about the snapshots of one set (catalog/snapshot_rows.h), while it is being changed. */
+/* A mutable working copy of this host's snapshot row for one copy set (catalog/snapshot_rows.h). The ledger owns its
+ * memory. Changes take effect with snapshot_ledger_write(). */
 #include "core/control/catalog/snapshot_rows.h"
 #include "core/control/common/context.h"
 
@@ -8,8 +9,9 @@ struct snapshot_ledger {
     struct context *context;
     struct turn *turn;
     struct ulid set;
-    const struct volume *first; /* of the set; NULL: this host is not its home */
-    struct snapshot_row row;    /* its lists are the two below, which have room for all items */
+    const struct volume *first; /* the set's first volume; NULL unless this host is its home */
+    /* Its lists point to the two arrays below, which have the maximum size. */
+    struct snapshot_row row;
     struct volume_snapshot *snapshots;
     struct data_version *versions;
     bool existed;
@@ -19,26 +21,27 @@ struct snapshot_ledger {
 void snapshot_ledger_init(struct snapshot_ledger *l, struct context *c, struct turn *t,
                           const struct ulid *set);
 void snapshot_ledger_deinit(struct snapshot_ledger *l);
-/* False: the registry takes no writes. */
+/* Returns false if the cluster state rejects the write. */
 bool snapshot_ledger_write(struct snapshot_ledger *l);
 void snapshot_ledger_delete(struct snapshot_ledger *l);
 
-/* On the home: adds a snapshot of the present volumes, as `creating`. NULL: the row is full. */
+/* Adds a snapshot of the set's current volumes, in state `creating`. Only for the home. Returns NULL if the row is
+ * full. */
 struct volume_snapshot *snapshot_ledger_add(struct snapshot_ledger *l, struct volume_snapshot s);
-/* NULL: there is none. */
+/* Both return NULL if there is no such snapshot. */
 struct volume_snapshot *snapshot_ledger_find(struct snapshot_ledger *l, const struct ulid *id);
 struct volume_snapshot *snapshot_ledger_creating(struct snapshot_ledger *l);
-/* These also write an event. */
+/* These two also add a journal entry. */
 void snapshot_ledger_succeed(struct snapshot_ledger *l, struct volume_snapshot *s);
 void snapshot_ledger_fail(struct snapshot_ledger *l, struct volume_snapshot *s, const char *why);
 void snapshot_ledger_remove(struct snapshot_ledger *l, struct volume_snapshot *s);
-/* Removes all but the newest `keep` snapshots before updates. */
+/* Removes all but the newest `keep` pre-update snapshots. */
 void snapshot_ledger_prune(struct snapshot_ledger *l, uint32_t keep);
 
 /* Lets this version of a service use the data. */
 void snapshot_ledger_admit(struct snapshot_ledger *l, const struct ulid *service,
                            const struct ulid *version);
-/* Says why a service, which has an entry, waits for its rollback. */
+/* Records why a service's rollback is blocked. The service must have an entry. */
 void snapshot_ledger_block(struct snapshot_ledger *l, const struct ulid *service, const char *why);
 
 #endif

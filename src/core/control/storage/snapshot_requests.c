@@ -15,7 +15,7 @@ struct snapshot_wait {
     kith_time since_us, send_us;
 };
 
-/* ---- the list ---- */
+/* ---- listing ---- */
 
 static struct volume_snapshot_info describe(const struct catalog *c, const struct volume *v,
                                             const struct snapshot_place *place, struct arena *mem)
@@ -46,7 +46,7 @@ static struct volume_snapshot_info describe(const struct catalog *c, const struc
     return info;
 }
 
-/* NULL: the request has been answered. */
+/* Returns NULL after sending an error response. */
 static const struct volume *find_volume(const struct context *c, struct turn *t,
                                         const struct incoming *in, struct bytes name)
 {
@@ -207,7 +207,7 @@ static void answer(struct volume_work *w, const struct snapshot_wait *wait,
     buf_deinit(&out);
 }
 
-/* NULL: it goes on waiting. */
+/* Returns the reason to give up, or NULL to keep waiting. */
 static const char *why_give_up(struct volume_work *w, const struct snapshot_wait *wait, bool begun)
 {
     const struct catalog *c = &w->context->catalog;
@@ -227,7 +227,7 @@ static const char *why_give_up(struct volume_work *w, const struct snapshot_wait
                         BYTES_ARG(node_called(c, &wait->node)), what);
 }
 
-/* False: it has been answered. */
+/* Returns false once the client has its response. */
 static bool advance(struct volume_work *w, struct snapshot_wait *wait)
 {
     const struct snapshot_request *request = &wait->request;

@@ -1,7 +1,7 @@
 #ifndef KITH_CONTROL_STORAGE_H
 #define KITH_CONTROL_STORAGE_H
-/* Named volumes with their standby copies, blobs, images and backups, as control.c calls them.
- * catalog/volumes.h says what a volume is. */
+/* The entry points that control.c calls for named volumes, standby copies, blobs, images and backups. See
+ * catalog/volumes.h for the definition of a volume. */
 #include "core/control/storage/backup_runs.h"
 #include "core/control/storage/blobs.h"
 #include "core/control/storage/image_copies.h"
@@ -11,7 +11,7 @@
 #include "core/control/storage/volume_requests.h"
 #include "core/control/storage/write_lease.h"
 
-struct storage { /* a zeroed one is valid */
+struct storage { /* valid when zeroed */
     struct backup_runs backups;
     struct blobs blobs;
     struct image_copies images;
@@ -22,21 +22,21 @@ struct storage { /* a zeroed one is valid */
     struct volume_requests requests;
     struct volume_proposals proposals;
     struct write_lease lease;
-    bool sends_final; /* a shutdown waits for the standbys */
+    bool sends_final; /* a shutdown must wait for the final snapshots */
     kith_time at_us;
 };
 
 void storage_deinit(struct storage *s);
 
-/* Takes the table of volumes as the state holds it now. */
+/* Reloads the volume table from the cluster state. */
 void storage_load(struct context *c, struct turn *t);
-/* Any row has changed. */
+/* Call for every changed row. */
 void storage_row(struct storage *s, struct context *c, struct turn *t, const struct row *row);
 
 void storage_answered(struct storage *s, struct context *c, struct turn *t,
                       const struct event_data_moved *e);
 
-/* Sets s->at_us. */
+/* Reconciles all storage, and sets s->at_us to the next deadline. */
 void storage_settle(struct storage *s, struct key_store *store, struct place *place,
                     struct locals *locals, struct context *c, struct turn *t);
 

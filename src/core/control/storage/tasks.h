@@ -20,16 +20,16 @@ enum task_kind {
     TASK_REMOVE,
     TASK_MEASURE,
     TASK_WAIT,
-    /* Of copy sets: */
+    /* For copy sets: */
     TASK_PAUSE,
     TASK_PREPARE,
     TASK_SWITCH,
     TASK_OPEN,
-    TASK_OPEN_RENAMED, /* the same, once a data directory in it has another name */
+    TASK_OPEN_RENAMED, /* like TASK_OPEN, after a data directory in the set was renamed */
     TASK_SNAPSHOT,
     TASK_SNAPSHOT_LAST,
     TASK_SNAPSHOT_FINAL,
-    TASK_RESTORING, /* this and the next run nothing */
+    TASK_RESTORING, /* this and TASK_IDLE are only markers, and run nothing */
     TASK_IDLE,
     TASK_FETCH,
     TASK_DROP,
@@ -47,36 +47,36 @@ struct task {
     struct ulid move;
     enum task_state state;
     bool wanted;
-    uint64_t number;   /* of its effect */
-    uint32_t rounds;   /* how often it has ended */
-    uint32_t failures; /* of those, the last ones in a row */
+    uint64_t number;   /* matches the effect with its result event */
+    uint32_t rounds;   /* number of finished runs */
+    uint32_t failures; /* consecutive failures */
     uint64_t bytes;
-    struct buf result;  /* of its last success */
-    kith_time began_us; /* of a task in the pool */
-    struct buf why;     /* it failed */
-    kith_time at_us;    /* when it was first asked for, or last ended */
-    /* Of a task in the pool (copy_pause.h): */
+    struct buf result;  /* result of the last successful run */
+    kith_time began_us; /* start time; only for pool tasks */
+    struct buf why;     /* error of the last run */
+    kith_time at_us;    /* time of creation, or of the end of the last run */
+    /* Only for pool tasks (copy_pause.h): */
     struct buf order, workspace;
     enum task_pause pause;
     kith_time pause_began_us;
-    kith_time paused_us; /* for how long its last run has paused the writers */
+    kith_time paused_us; /* how long the last run paused the writers */
 };
 
-struct tasks { /* a zeroed one is valid and empty */
+struct tasks { /* valid and empty when zeroed */
     struct task *first;
 };
 
 void tasks_deinit(struct tasks *all);
-/* Valid until tasks_sweep(). */
+/* Finds or creates a task, and marks it as wanted. The pointer is valid until tasks_sweep(). */
 struct task *tasks_get(struct tasks *all, const struct turn *t, enum task_kind kind,
                        const struct ulid *subject, const struct ulid *move);
 void task_run(struct task *task, uint64_t number);
 void task_end(struct task *task, const struct turn *t, uint64_t bytes, struct bytes why);
-/* The task that waits for the answer with this number; NULL: none does. */
+/* The running task with this number, or NULL. */
 struct task *tasks_running(struct tasks *all, uint64_t number);
-/* False: it was the answer to something else. */
+/* Records a task's result. Returns false if the event matches no task. */
 bool tasks_answered(struct tasks *all, const struct turn *t, const struct event_data_moved *e);
-/* Forgets those that were not asked for since the last call. */
+/* Frees the tasks that tasks_get() has not returned since the last sweep. */
 void tasks_sweep(struct tasks *all);
 
 #endif

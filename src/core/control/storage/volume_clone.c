@@ -55,7 +55,7 @@ static void arrive(struct volume_work *w, const struct volume *v, const struct v
 
 static void copy(struct volume_work *w, struct task *task, const struct volume *v)
 {
-    /* The row makes this host clean up if the set never comes to exist. */
+    /* The row makes this host clean up if the set is never created. */
     if (!ulid_is_zero(&v->next_set)) {
         struct copy_row row = copy_work_row(w, &w->context->self, &v->next_set);
 
@@ -75,7 +75,8 @@ void volume_clone_create(struct volume_work *w, const struct volume *v)
 
     if (sibling && !ulid_equal(&sibling->pool.generation, &v->next_generation))
         volume_work_note(w, v, "the volumes that it is tied to have moved meanwhile");
-    else if (task->state == TASK_DONE && !w->draft.items) /* else a sibling's pool may change */
+    else if (task->state == TASK_DONE && !w->draft.items)
+        /* A non-empty draft may change the sibling's pool. */
         arrive(w, v, sibling);
     else if (copy_work_may_try(w, task) && (!sibling || fencing_is_open(w->context, sibling)))
         copy(w, task, v);

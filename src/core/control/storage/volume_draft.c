@@ -145,7 +145,7 @@ static void encode(struct buf *out, struct volume_draft *d)
                                                     .volumes_n = kept});
 }
 
-/* Two proposers would be safe, but would delay each other. */
+/* All proposals go through one host. Competing Paxos proposers would be safe, but would delay each other. */
 static void send_to_keeper(struct volume_draft *d, struct key_store *store, struct context *c,
                            struct turn *t)
 {

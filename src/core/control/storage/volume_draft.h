@@ -11,48 +11,50 @@
 #include "core/state/turn.h"
 
 #define VOLUME_DRAFT_RETRY (500 * KITH_MS)
-#define VOLUME_DRAFT_BYTES_MAX                                                                     \
-    (160u << 10) /* before a volume is added; the rest of a row is left for moves */
+/* No volume is added beyond this encoded size. The rest of the row is reserved for moves. */
+#define VOLUME_DRAFT_BYTES_MAX (160u << 10)
 
 struct context;
 struct key_store;
 
-struct volume_draft { /* all but `base` zeroed at first */
+struct volume_draft { /* initialize `base` and zero the rest */
     const struct volumes *base;
-    struct volume *items; /* NULL: nothing was changed */
-    bool *edited;         /* for each of base->items */
+    struct volume *items; /* NULL until the first change */
+    bool *edited;         /* parallel to base->items */
     uint32_t count;
-    bool closed; /* later changes are discarded: they could contradict those that it has */
+    bool closed; /* further changes are discarded, as they could conflict with earlier ones */
     struct arena mem;
 };
 
-struct volume_proposals { /* a zeroed one is valid */
-    uint64_t number;      /* of the last one */
+struct volume_proposals { /* valid when zeroed */
+    uint64_t number;      /* table number of the last proposal */
     kith_time retry_us;
 };
 
-/* The copy of one of base->items, to be changed. One that is being removed and has no leftovers is left out of the
- * proposal. */
+/* Returns the mutable copy of `v`, which must point into base->items. A volume that is being removed and has no
+ * leftovers is omitted from the proposal. */
 struct volume *volume_draft_edit(struct volume_draft *d, const struct volume *v);
 bool volume_draft_is_edited(const struct volume_draft *d, const struct volume *v);
-/* Whether the table may grow by anything but moves. */
+/* Whether the table has space for changes other than moves. */
 bool volume_draft_has_room(const struct volume_draft *d);
-/* False: the table is full. A volume whose name is taken in the draft is ignored. Its texts are borrowed. */
+/* Returns false if the table is full. Ignores a volume whose name is already in the draft. The strings of `v` are
+ * borrowed. */
 bool volume_draft_add(struct volume_draft *d, const struct volume *v);
-/* Adds this host to the leftovers of a copy, or removes it. */
+/* Adds `node` to the volume's leftovers, the hosts that must delete their files, or removes it. `copy` comes from
+ * volume_draft_edit(). */
 void volume_draft_set_leftover(struct volume_draft *d, struct volume *copy, const struct ulid *node,
                                bool on);
-/* Every host that has files of it is to delete them. */
+/* Marks the volume for removal: every host with its files must delete them. */
 void volume_draft_remove(struct volume_draft *d, const struct volume *v);
-/* Takes it out of the table, and leaves its files where they are. */
+/* Removes the volume from the table, but keeps its files. */
 void volume_draft_release(struct volume_draft *d, const struct volume *v);
-/* Closes it, if it has changes. */
+/* Closes the draft to further changes, unless it is empty. */
 void volume_draft_close(struct volume_draft *d);
 
-/* Proposes it if it has changes, and frees it. Returns when to draft again. */
+/* Proposes the draft if it has changes, and frees it. Returns the time for a retry. */
 kith_time volume_draft_propose(struct volume_draft *d, struct volume_proposals *last,
                                struct key_store *store, struct context *c, struct turn *t);
-/* Message propose_volumes. */
+/* Handles the message propose_volumes. */
 void volume_draft_receive(struct key_store *store, struct context *c, struct turn *t,
                           struct bytes payload);
 

@@ -30,7 +30,7 @@ static void add_missing(struct volume_work *w, const struct service_spec *spec,
     }
 }
 
-/* False: no volume can be added to the group now. */
+/* Returns false if the group is moving, so that no volume can be added now. */
 static bool find_home(struct volume_work *w, const struct volume_group *group, struct ulid *ret)
 {
     const struct ulid *self = &w->context->self;
@@ -74,7 +74,8 @@ static void prepare(struct volume_work *w, const struct service_spec *spec)
     claim(w, spec);
 }
 
-/* Also for the version that is to replace a running instance, which is not stopped until that one can start. */
+/* Also prepares the version that will replace a running instance, because that instance keeps running until the new
+ * version can start. */
 static void prepare_instances(struct volume_work *w)
 {
     const struct catalog *c = &w->context->catalog;
@@ -94,7 +95,7 @@ static void prepare_instances(struct volume_work *w)
     }
 }
 
-/* ---- its directory ---- */
+/* ---- the volume's directory ---- */
 
 static void create(struct volume_work *w, const struct volume *v)
 {
@@ -127,7 +128,7 @@ static void fail_sync(struct volume_work *w, const struct volume *v, const char 
     volume_work_note(w, v, "the sync has failed: %s", why);
 }
 
-/* A sync that fails is not repeated, because the services go on writing to the volume. */
+/* A failed sync is not retried, because the services keep writing to the volume. */
 static void sync_files(struct volume_work *w, const struct volume *v)
 {
     struct task *task = tasks_get(w->tasks, w->turn, TASK_SYNC, &v->id, &v->sync);
@@ -187,7 +188,7 @@ void volume_home_sized(struct tasks *tasks, struct context *c, struct turn *t,
     }
 }
 
-/* Returns whether nothing of it is left in the pool. */
+/* Returns true when nothing of the volume remains to be deleted from the pool. */
 static bool purge(struct volume_work *w, const struct volume *v)
 {
     if (v->state != VOLUME_STATE_REMOVING ||
@@ -203,7 +204,7 @@ static bool purge(struct volume_work *w, const struct volume *v)
     return task->state == TASK_DONE;
 }
 
-/* Both the directory and what a move or a creation had gathered beside it. */
+/* Deletes the volume's directory, and any partial data from a move or a creation. */
 static void delete_copy(struct volume_work *w, const struct volume *v)
 {
     if (v->state == VOLUME_STATE_REMOVING && ulid_equal(&v->home, &w->context->self) &&
@@ -223,7 +224,7 @@ static void delete_copy(struct volume_work *w, const struct volume *v)
     }
 }
 
-/* One that was created by hand belongs to the first stack that declares it. */
+/* A manually created volume belongs to the first stack that declares it. */
 static void adopt(struct volume_work *w, const struct volume *v)
 {
     if (v->stack.len || v->service.len)

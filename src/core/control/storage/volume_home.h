@@ -1,15 +1,16 @@
 #ifndef KITH_CONTROL_VOLUME_HOME_H
 #define KITH_CONTROL_VOLUME_HOME_H
 /*
- * The life of a volume apart from its moves: it is claimed, created, measured and deleted.
+ * The lifecycle of a volume, except for moves: it is claimed, created, measured and deleted.
  *
- * The first host on which an instance needs a volume that does not exist claims all volumes of its group. It claims
- * them for another host if it could not run every service of the group itself.
+ * The first host on which an instance needs a missing volume claims all volumes of its group. If that host cannot run
+ * every service of the group, it claims them for another host.
  */
 #include "core/control/storage/volume_work.h"
 
-#define VOLUME_CREATE_RETRY  (10 * KITH_SEC)
-#define VOLUME_MEASURE_FIRST (5 * KITH_SEC) /* between measurements; it doubles up to the next */
+#define VOLUME_CREATE_RETRY (10 * KITH_SEC)
+/* Initial measurement interval; doubles up to the max. */
+#define VOLUME_MEASURE_FIRST (5 * KITH_SEC)
 #define VOLUME_MEASURE_MAX   (10 * KITH_MIN)
 
 void volume_home_settle(struct volume_work *w);

@@ -1,12 +1,12 @@
 #ifndef KITH_CONTROL_VOLUME_LIST_H
 #define KITH_CONTROL_VOLUME_LIST_H
-/* Message get_volumes. */
+/* Handles the request get_volumes. */
 #include "core/control/common/context.h"
 #include "core/wire/gen/metrics.h"
 
 void volume_list_answer(const struct context *c, struct turn *t, const struct incoming *in);
 
-/* The volumes that are not being removed, in mem. Returns their number. */
+/* Lists the metrics of the volumes that are not being removed, in `mem`. Returns their number. */
 uint32_t volume_list_metrics(struct volume_metrics **ret, const struct context *c,
                              const struct turn *t, struct arena *mem);
 

@@ -13,18 +13,18 @@
 #include "core/control/storage/copy_work.h"
 #include "core/control/storage/stored_rows.h"
 
-/* The beginnings of the notes after which a drain waits before it tries again. */
+/* Prefixes of the volume notes that make a drain back off before retrying. */
 #define CANCELLED "the move to "
 #define DRAINED   "its host is drained, but "
 
-#define FETCH_TRIES 3 /* the home may delete a snapshot just as it is asked for */
+#define FETCH_TRIES 3 /* the home may delete a snapshot just as it is requested */
 
 static bool moves_with(const struct volume *v, const struct volume *first)
 {
     return volume_is_moving(v) && ulid_equal(&v->move, &first->move);
 }
 
-/* For each volume of the move that `first` is part of. */
+/* Iterates over the volumes in the same move as `first`. */
 #define MOVE_FOREACH(v, w, first)                                                                  \
     VOLUMES_FOREACH (v, w)                                                                         \
         if (moves_with(v, first))
@@ -47,7 +47,7 @@ static void set_state(struct volume_work *w, const struct volume *first, enum vo
         volume_draft_edit(&w->draft, v)->state = state;
 }
 
-/* ---- its beginning, and its cancellation ---- */
+/* ---- starting and cancelling a move ---- */
 
 static bool can_move(struct volume_work *w, const struct volume_group *group, const struct ulid *to,
                      struct buf *why)
@@ -167,7 +167,7 @@ static void drain(struct volume_work *w, const struct volume *v)
     buf_deinit(&why);
 }
 
-/* Whether all rows that this host knew when it first asked are on its disk. */
+/* Whether all rows that this host had at the first call are on disk. */
 static bool is_flushed(struct volume_work *w, const struct volume *first)
 {
     struct task *task = tasks_get(w->tasks, w->turn, TASK_FLUSH, &first->id, &first->move);
@@ -262,7 +262,8 @@ static void expect_healthy(struct volume_work *w, const struct volume *first,
     }
 }
 
-/* A copy set arrives as the snapshots that copy_standby.c fetches. NULL: that fails, and the move is cancelled. */
+/* A copy set is transferred as snapshots, by copy_standby.c. After repeated failures, cancels the move and returns
+ * NULL. */
 static const struct task *watch_fetching(struct volume_work *w, const struct volume *first,
                                          const struct volume *v)
 {
@@ -309,8 +310,8 @@ static void copy_live(struct volume_work *w, const struct volume *first)
     set_state(w, first, VOLUME_STATE_STOPPING);
 }
 
-/* The change of home may be decided without this host hearing of it before a crash. The row keeps it from copying again
- * into what is the volume by then. */
+/* Consensus may commit the change of home while this host crashes without learning so. The stored row then prevents
+ * it from copying again over what has become the live volume. */
 static bool has_arrived(struct volume_work *w, const struct volume *first, const struct volume *v)
 {
     struct stored_row row;

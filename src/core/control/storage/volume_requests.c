@@ -20,12 +20,12 @@
 
 struct volume_request {
     struct volume_request *next;
-    struct change_volume change; /* in mem */
+    struct change_volume change; /* allocated in `mem` */
     struct waiter client;
     kith_time until_us;
     bool drafted;
-    uint64_t first_table; /* the number of the one that its first draft was based on */
-    struct buf text;      /* of the answer */
+    uint64_t first_table; /* number of the volume table that the first draft was based on */
+    struct buf text;      /* the response message */
     struct arena mem;
 };
 
@@ -49,7 +49,8 @@ static struct bytes host_name(const struct volume_work *w, const struct ulid *no
     return node_called(&w->context->catalog, node);
 }
 
-/* The live host that the request names, else the best one but `except`. False: the request says why there is none. */
+/* Picks the host `named`, or if that is zero, the best host other than `except`. Returns false, with the reason in
+ * r->text, if there is no such live host. */
 static bool find_host(struct volume_work *w, struct volume_request *r, const struct ulid *named,
                       const struct ulid *except, struct ulid *ret)
 {
@@ -68,13 +69,14 @@ static enum result add(struct volume_work *w, struct volume_request *r, const st
 {
     if (volume_draft_add(&w->draft, v))
         return RESULT_PENDING;
-    w->draft.items = NULL; /* a request has all of its effect, or none */
+    w->draft.items = NULL; /* discard the draft: a request is atomic */
     return say(r, RESULT_REJECTED,
                "the cluster has as many volumes as it can hold (%u): remove some",
                w->draft.base->count);
 }
 
-/* Volumes that one service will mount are created one by one. They stay together if those of a stack do. */
+/* Finds a volume to colocate the new volume with. A service's volumes are created one by one, and keeping a stack's
+ * volumes together keeps those together too. */
 static const struct volume *find_neighbour(struct volume_work *w,
                                            const struct change_volume *change)
 {
@@ -121,7 +123,8 @@ static enum result create(struct volume_work *w, struct volume_request *r, const
     return add(w, r, &next);
 }
 
-/* A host that was away has an outdated table. A draft without a change gets it a current one. */
+/* Confirms that the volume is already on the target. This host's table may be outdated, so it first proposes a no-op
+ * draft to get a current table. */
 static enum result stay(struct volume_work *w, struct volume_request *r, const struct volume *v)
 {
     if (r->drafted && w->draft.base->number != r->first_table)
@@ -209,12 +212,12 @@ static enum result sync_files(struct volume_work *w, struct volume_request *r,
     return RESULT_PENDING;
 }
 
-/* Under this name the old volume can be mounted, moved or removed once its host is back. */
+/* The name under which a replaced volume can be mounted, moved or removed once its host is back. */
 static struct bytes former_name(const struct volume *v, struct arena *mem)
 {
     struct ulid_text id = ulid_text(&v->id);
 
-    if (volume_is_directory(v->name)) /* as daemon/lineage.h calls it */
+    if (volume_is_directory(v->name)) /* same naming as daemon/lineage.h */
         return bytes_str(arena_printf(mem, BYTES_FMT ".old-%s", BYTES_ARG(v->name), id.s));
     return bytes_str(arena_printf(mem, "%.*s.old-%s", v->name.len < 160 ? (int)v->name.len : 160,
                                   (const char *)v->name.data, id.s + strlen(id.s) - 8));
@@ -256,7 +259,7 @@ static enum result replace(struct volume_work *w, struct volume_request *r, cons
         kept->name = former_name(old, &w->draft.mem);
         kept->expected_n = 0;
         if (volume_is_directory(old->name) && !volume_is_pooled(old))
-            volume_draft_release(&w->draft, old); /* its host keeps it aside as a slot's data */
+            volume_draft_release(&w->draft, old); /* its host retains it as ordinary slot data */
         result = add(w, r,
                      &(struct volume){.id = old == v ? r->change.id : turn_ulid(w->turn),
                                       .name = old->name,
@@ -330,7 +333,8 @@ static enum result consider(struct volume_work *w, struct volume_request *r)
     return change->action == VOLUME_ACTION_MOVE ? move(w, r, v, &host) : replace(w, r, v, &host);
 }
 
-/* A host that was forgotten deletes nothing. One that has left may only be rebooting. */
+/* Drops forgotten hosts from the leftovers, because they will never delete their files. A host that has left stays
+ * listed: it may only be rebooting. */
 static void release_forgotten(struct volume_work *w)
 {
     const struct volume *v;
@@ -361,7 +365,7 @@ void volume_requests_deinit(struct volume_requests *all)
         drop(all, &all->first);
 }
 
-/* False: it has been answered. */
+/* Returns false once the client has its response. */
 static bool advance(struct volume_work *w, struct volume_request *r)
 {
     if (volume_work_is_due(w, r->until_us)) {
@@ -371,7 +375,8 @@ static bool advance(struct volume_work *w, struct volume_request *r)
                 "a majority of the voters has not confirmed the change in time; `kith volumes` shows whether it took effect"));
         return false;
     }
-    /* Without a majority the draft may stay closed, and a promotion is refused before it edits anything. */
+    /* Without a majority the draft may stay closed. A promotion is still evaluated then, because it is refused
+     * before it edits anything. */
     if (w->draft.closed && (r->change.action != VOLUME_ACTION_PROMOTE ||
                             quorum_lives(quorum_of(&w->context->catalog))))
         return true;

@@ -1,8 +1,8 @@
 #ifndef KITH_CONTROL_VOLUME_REQUESTS_H
 #define KITH_CONTROL_VOLUME_REQUESTS_H
 /*
- * Message change_volume. A request is checked against each new table of volumes until the table shows its effect, or
- * the time is over. Its id becomes that of the volume or of the move, so a request that is sent twice has one effect.
+ * Handles the request change_volume. A request is re-evaluated against each new volume table until the table shows its
+ * effect, or it times out. Its id becomes the id of the volume or the move, which makes the request idempotent.
  */
 #include "core/control/storage/volume_work.h"
 
@@ -11,7 +11,7 @@
 
 struct volume_request;
 
-struct volume_requests { /* a zeroed one is valid and empty */
+struct volume_requests { /* valid and empty when zeroed */
     struct volume_request *first;
     uint32_t count;
 };
@@ -19,7 +19,7 @@ struct volume_requests { /* a zeroed one is valid and empty */
 void volume_requests_deinit(struct volume_requests *all);
 void volume_requests_take(struct volume_requests *all, const struct context *c, struct turn *t,
                           const struct incoming *in);
-/* To be called first, with an empty draft. */
+/* Must be called first, while the draft is empty. */
 void volume_requests_settle(struct volume_requests *all, struct volume_work *w);
 
 #endif

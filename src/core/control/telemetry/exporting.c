@@ -19,7 +19,8 @@ static void wipe(struct bytes secret)
         keys_wipe((void *)(uintptr_t)secret.data, secret.len);
 }
 
-/* NULL, or why a header has no value. `opened` receives the plain texts, for the caller to wipe. */
+/* Decrypts the secret headers. Returns an error message, or NULL on success. `opened` receives the plaintexts, which
+ * the caller must wipe. */
 static const char *open_secrets(struct effect_telemetry *e, struct bytes *opened,
                                 const struct context *c, const struct turn *t, struct arena *mem)
 {
@@ -164,7 +165,7 @@ bool exporting_reports_cluster(const struct context *c, const struct turn *t)
     return first;
 }
 
-/* How long after the last row the next one is written; KITH_NEVER: it would be the same. */
+/* The min interval between the last row write and the next, or KITH_NEVER if nothing has changed. */
 static kith_time row_delay(const struct telemetry_status *old, const struct telemetry_status *now)
 {
     kith_time delay_us = KITH_NEVER;
@@ -188,7 +189,8 @@ static bool may_return(const struct member *m)
     return m && !m->forgotten && m->state != MEMBER_STATE_LEFT;
 }
 
-/* A host that is gone cannot delete its own row. The age protects a host whose member row has not arrived yet. */
+/* A host that is gone cannot delete its own row. The minimum age protects a host whose member row has not arrived
+ * yet. */
 static void delete_orphan(struct context *c, struct turn *t, struct arena *mem)
 {
     struct bytes prefix = bytes_str(TELEMETRY_KEY "/");
@@ -205,7 +207,7 @@ static void delete_orphan(struct context *c, struct turn *t, struct arena *mem)
     }
 }
 
-/* A write that fails is repeated by a later look. */
+/* A later tick retries a failed write. */
 static void publish_status(struct exporting *e, struct context *c, struct turn *t)
 {
     struct arena mem = {0};
@@ -239,7 +241,7 @@ bool exporting_look(struct exporting *e, struct context *c, struct turn *t)
     if (!e->on || !e->interval_us || t->now_us < e->push_us)
         return false;
     e->push_us += e->interval_us;
-    if (e->push_us < t->now_us) /* pushes that were missed are not made up for */
+    if (e->push_us < t->now_us) /* skip missed pushes */
         e->push_us = t->now_us;
     return true;
 }

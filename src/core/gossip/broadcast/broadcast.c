@@ -6,24 +6,25 @@
 #include "lib/base/mem.h"
 #include "lib/base/tree.h"
 
-/* An origin's row may be so many incarnations late. */
+/* How far a broadcast's incarnation may be ahead of its origin's member row. */
 #define INCARNATIONS_AHEAD 1024
-/* A gap is pulled when those before have had this long to come another way. */
+/* Delay before pulling a sequence gap, as the missing broadcasts may still arrive by another path. */
 #define GAP_WAIT KITH_SEC
-/* The newest so many of a gap; the others are left to repair. */
+/* Only this many of a gap's newest broadcasts are pulled. The others are left to repair. */
 #define GAP_MAX 8
-/* What is older is no news to a new neighbour. */
+/* Max age of the broadcasts that are announced to a new neighbour. */
 #define FRESH (10 * KITH_SEC)
 
 static const struct token_rate pulls_rate = {BROADCAST_PULLS, BROADCAST_PULLS_BURST};
 
 struct message {
-    struct cast cast; /* hops as it was received */
+    struct cast cast; /* with the hop count as received */
     struct arena mem;
     kith_time at_us;
-    kith_time announced_us; /* of one that was missing, until the tree delivers it; else 0 */
-    uint64_t wait;          /* store token of an own one: whatever tells of it waits */
-    uint32_t there;         /* slots whose neighbours hold it */
+    /* First announcement, kept until the tree delivers the payload; else 0. */
+    kith_time announced_us;
+    uint64_t wait;  /* store token that frames about a local broadcast must wait for */
+    uint32_t there; /* bitmask of the neighbour slots that have the broadcast */
     struct message *next;
     TREE_ENTRY(message) by_id;
 };
@@ -43,25 +44,25 @@ struct broadcast {
     const struct neighbours *links;
     struct broadcast_tree *tree;
     bool on;
-    uint64_t seq; /* of the last own broadcast */
+    uint64_t seq; /* sequence number of the last local broadcast */
     struct origins origins;
     struct message_tree messages;
     struct message *oldest, *newest;
-    struct message *arrived; /* in this frame, and not sent on yet */
+    struct message *arrived; /* new in the current frame, and not forwarded yet */
     uint32_t messages_n;
     size_t bytes;
     struct missing missing;
     struct cast_id haves[HAVE_IDS_MAX_ITEMS];
     uint32_t haves_n;
-    kith_time have_us, had_us; /* when to announce; when it was done last */
+    kith_time have_us, had_us; /* times of the next and the last announcement */
     struct token_bucket pulls;
-    kith_time arrived_us; /* the latest new broadcast */
+    kith_time arrived_us; /* arrival of the latest new broadcast */
     kith_time busy_until_us;
     struct cast_queue queues[NEIGHBOURS_MAX];
-    kith_time forward_us; /* when to send the queues; KITH_NEVER: they are empty */
+    kith_time forward_us; /* when to flush the queues; KITH_NEVER if they are empty */
 };
 
-/* ---- life ---- */
+/* ---- lifecycle ---- */
 
 struct broadcast *broadcast_new(struct core *core, const struct neighbours *links,
                                 struct broadcast_tree *tree)
@@ -87,7 +88,8 @@ static void drop_oldest(struct broadcast *s)
     mem_free(m);
 }
 
-/* Too old to be pulled: a row in it may have been deleted since, and its tombstone too (tombstone_gc.h). */
+/* Old broadcasts must not be served: a row in them may have been deleted since, and its tombstone collected
+ * (tombstone_gc.h). */
 static void drop_old(struct broadcast *s, kith_time now_us)
 {
     while (s->oldest && now_us - s->oldest->at_us > BROADCAST_KEEP_US)
@@ -108,7 +110,7 @@ void broadcast_stop(struct broadcast *s)
 
 void broadcast_start(struct broadcast *s, struct turn *t)
 {
-    /* Numbers go on where they were when the cluster was large before. */
+    /* Continue the sequence from an earlier period in partial view. */
     uint64_t least = state_incarnation(t->state) << 32;
     s->seq = s->seq > least ? s->seq : least;
     s->on = true;
@@ -120,7 +122,7 @@ void broadcast_free(struct broadcast *s)
     mem_free(s);
 }
 
-/* ---- what was seen ---- */
+/* ---- message cache ---- */
 
 static bool was_seen(const struct broadcast *s, const struct cast_id *id)
 {
@@ -133,7 +135,7 @@ static struct message *find_message(struct broadcast *s, const struct cast_id *i
     return TREE_FIND(message_tree, &s->messages, &search);
 }
 
-/* What a copy of it takes in an arena: mostly far less than a block. */
+/* The arena space for a copy of the broadcast, which is usually far less than a block. */
 static size_t room_of(const struct cast *cast)
 {
     size_t room = ARENA_ROOM(cast->records_n * sizeof(*cast->records));
@@ -205,7 +207,7 @@ static void have(struct broadcast *s, struct turn *t, const struct cast_id *id)
         s->have_us = s->had_us + gather_us;
 }
 
-/* ---- sending on ---- */
+/* ---- forwarding ---- */
 
 static void encode(struct buf *out, const struct message *m, bool pulled)
 {
@@ -216,7 +218,7 @@ static void encode(struct buf *out, const struct message *m, bool pulled)
     cast_encode(out, &cast);
 }
 
-/* How many hops go to all neighbours: with each, three or four times as many have it. */
+/* The number of initial hops that go to all neighbours. Each hop reaches three or four times as many peers. */
 static uint32_t seeding_hops(const struct broadcast *s)
 {
     bool loss = core_sees_loss(s->core);
@@ -244,7 +246,7 @@ static bool reads_casts(const struct broadcast *s, int slot)
 
 static void forward(struct broadcast *s, struct turn *t, int slot, struct bytes payload)
 {
-    /* What waits for the disk would hold up the others in its frame. */
+    /* A broadcast that waits for the disk is not batched: it would delay the whole frame. */
     if (is_busy(s, t->now_us) && t->out->wait == 0 && reads_casts(s, slot)) {
         kith_time gather_us = core_is_surging(s->core, t->now_us) ? BROADCAST_GATHER_SURGE : 0;
 
@@ -289,7 +291,7 @@ void broadcast_say(struct broadcast *s, struct turn *t, const struct bytes *reco
     struct cast cast = {.id = {.origin = s->core->self, .seq = ++s->seq},
                         .records = records,
                         .records_n = records_n};
-    /* What waits for the disk is announced by itself, not with others. */
+    /* This broadcast may wait for the disk, so announce it separately. */
     announce(s, t);
     s->had_us = 0;
     pass_on(s, t, keep(s, t, &cast));
@@ -302,7 +304,7 @@ static void miss(struct broadcast *s, const struct turn *t, const struct cast_id
         s->core->counts.payloads_missed++;
 }
 
-/* Numbers before this one that did not come, newest first. */
+/* Marks the skipped sequence numbers before `id` as missing, newest first. */
 static void find_gap(struct broadcast *s, struct turn *t, const struct cast_id *id, int slot)
 {
     struct cast_id before = *id;
@@ -331,7 +333,8 @@ static void send_prune(struct broadcast *s, struct turn *t, int slot)
     buf_deinit(&payload);
 }
 
-/* The tree has delivered it. A single late one is a lost packet, and says nothing about the next. */
+/* Measures the delay from announcement to delivery by the tree, but only while busy: an isolated late broadcast
+ * indicates packet loss, not a backlog. */
 static void measure_lag(struct broadcast *s, const struct turn *t, struct message *m)
 {
     if (m->announced_us != 0 && is_busy(s, t->now_us))
@@ -388,7 +391,8 @@ void broadcast_pass_on(struct broadcast *s, struct turn *t, bool with_rows)
     s->arrived = NULL;
 }
 
-/* Drawn once: of those that are cut off together the first to pull provides for the others. */
+/* The random deadline is picked once. Of the peers that miss the same broadcast, the first to pull forwards it to
+ * the others. */
 static kith_time late_at(struct broadcast *s, struct turn *t, const struct cast_id *id)
 {
     const struct missing_cast *l = missing_find(&s->missing, id);

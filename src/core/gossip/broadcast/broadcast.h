@@ -50,14 +50,14 @@
 #define BROADCAST_SOON       (230 * KITH_MS)
 #define BROADCAST_LATE       (150 * KITH_MS)
 #define BROADCAST_LATE_MAX   (600 * KITH_MS)
-/* Announcements go at once after a quiet time, and else gathered so long: under loss each frame on a connection
- * holds up those behind it, and pulls wait longer than this anyway. */
+/* An announcement is sent immediately after an idle period, and otherwise batched for this long. Under packet loss
+ * each frame can block those behind it, and pulls wait longer than this anyway. */
 #define BROADCAST_GATHER         (50 * KITH_MS)
 #define BROADCAST_GATHER_BUSY    (250 * KITH_MS)
 #define BROADCAST_BUSY           (100 * KITH_MS)
 #define BROADCAST_GATHER_SURGE   (50 * KITH_MS)
 #define BROADCAST_ANNOUNCE_SURGE KITH_SEC
-/* Pulled broadcasts that are sent a second, and at once after a quiet time. */
+/* Token bucket for serving pulls: broadcasts per second, and burst size. */
 #define BROADCAST_PULLS       500
 #define BROADCAST_PULLS_BURST 1000
 
@@ -66,31 +66,31 @@ struct broadcast;
 struct broadcast *broadcast_new(struct core *core, const struct neighbours *links,
                                 struct broadcast_tree *tree);
 void broadcast_free(struct broadcast *s);
-/* Forgets what is under way: the cluster is large from now on, or is not any more. */
+/* Call when the overlay switches to partial view, and back to full view. Stopping discards all broadcasts in flight. */
 void broadcast_start(struct broadcast *s, struct turn *t);
 void broadcast_stop(struct broadcast *s);
 
-/* Rows of this peer, to all. Effects carry the wait token that is set. */
+/* Broadcasts rows with this peer as the origin. The effects carry the current wait token. */
 void broadcast_say(struct broadcast *s, struct turn *t, const struct bytes *records,
                    uint32_t records_n);
 
-/* cast: *ret_rows are the rows to be taken in, none when it came before; they live in `mem`. have, graft: as
- * they are. False: another kind. broadcast_pass_on() has to follow. */
+/* Handles the messages `cast`, `have` and `graft`, and returns false for other kinds. For a new `cast`, *ret_new has
+ * the rows to merge, in `mem`; otherwise it is empty. The caller must then call broadcast_forward(). */
 bool broadcast_receive(struct broadcast *s, struct turn *t, const struct incoming *in,
                        struct arena *mem, struct cast *ret_new);
 
-/* Sends on what was new in that frame, if anything. Without its rows when some were not signed by their owners: whoever
- * sends those is named. The others are left to repair then. */
+/* Forwards the new broadcast from the last frame, if any. Set `with_rows` to false if a row lacks its owner's
+ * signature, because receivers would blame this peer. The valid rows are then left to repair. */
 void broadcast_pass_on(struct broadcast *s, struct turn *t, bool with_rows);
 
-/* At least BROADCAST_BEHIND broadcasts were announced and have not arrived. */
+/* A peer is behind when this many announced broadcasts have not arrived. */
 #define BROADCAST_BEHIND 16
 bool broadcast_is_behind(const struct broadcast *s);
-/* What waits to be forwarded leaves with the next time event, which is due at once. */
+/* Flushes the forwarding queues at the next time event, which becomes due immediately. */
 void broadcast_forward_now(struct broadcast *s, kith_time now_us);
 
 void broadcast_gone(struct broadcast *s, int slot);
-/* Another neighbour: told what is fresh. */
+/* Announces the recent broadcasts to a new neighbour. */
 void broadcast_made(struct broadcast *s, struct turn *t, int slot);
 
 void broadcast_time(struct broadcast *s, struct turn *t);

@@ -1,17 +1,18 @@
 #include "core/gossip/broadcast/broadcast_tree.h"
 #include "core/gossip/common/core.h"
 
-/* How long a new round waits for the parent's word when it came another way. */
+/* How long to wait for the parent's beacon when a new round arrives from another neighbour. */
 #define PARENT_GRACE (2 * KITH_SEC)
-/* A shorter way found within a round is told after this: more may come. */
+/* Delay before publishing a shorter path within a round, as more improvements may follow. */
 #define TELL_LATER (50 * KITH_MS)
-/* A way has to be shorter by an eighth to change the parent. */
+/* Hysteresis: a path must be shorter by an eighth to change the parent. */
 #define SHORTER(a, b) ((a) < (b) - (b) / 8)
-/* The other side of a younger link may not hear this peer's PUB yet: it is told on the connection too. */
+/* On a link younger than this, the neighbour may not be subscribed to this peer's PUB yet, so beacons are also sent
+ * directly. */
 #define YOUNG_LINK (5 * KITH_SEC)
-/* Of a distance; a larger one is a mistake. */
+/* Beacons with a larger distance are invalid. */
 #define DISTANCE_MAX ((uint64_t)KITH_MIN)
-/* A root's member row may be so many incarnations late. */
+/* How far a beacon's incarnation may be ahead of the root's member row. */
 #define INCARNATIONS_AHEAD 1024
 
 /* ---- the choice of a root ---- */
@@ -23,7 +24,7 @@
  * is a quarter better than this peer is chosen.
  */
 
-/* Of fewer places a mean says nothing. */
+/* Minimum sample size for a meaningful mean. */
 #define PEERS_MIN 6
 
 static uint64_t mean_us(const struct coord *place, const struct coordinates_peer *peers, size_t n)
@@ -34,7 +35,7 @@ static uint64_t mean_us(const struct coord *place, const struct coordinates_peer
     return sum_us / n;
 }
 
-/* False: none of them is, or too few places are known yet. */
+/* Returns false if no sampled peer is better, or too few coordinates are known. */
 static bool root_choice_better(const struct core *core, struct turn *t, struct ulid *ret)
 {
     struct coordinates_peer peers[COORDINATES_PEERS_MAX];
@@ -45,7 +46,7 @@ static bool root_choice_better(const struct core *core, struct turn *t, struct u
     uint64_t own_us = mean_us(&own, peers, n), best_us = own_us - own_us / 4;
     bool found = false;
     for (size_t i = 0; i < n; i++) {
-        /* To itself the way is no way: as many others count as for this peer. */
+        /* Rescale to exclude the candidate's distance to itself from the mean. */
         uint64_t us = mean_us(&peers[i].place, peers, n) * n / (n - 1);
         if (us >= best_us || !core_alive(core, &peers[i].id))
             continue;
@@ -92,7 +93,7 @@ uint32_t broadcast_tree_eager(const struct broadcast_tree *tr)
     return eager;
 }
 
-/* ---- telling ---- */
+/* ---- sending beacons ---- */
 
 static void encode(const struct broadcast_tree *tr, struct buf *out)
 {
@@ -134,7 +135,7 @@ static void publish(struct broadcast_tree *tr, struct turn *t)
     buf_deinit(&payload);
 }
 
-/* ---- choosing ---- */
+/* ---- choosing a parent ---- */
 
 static uint64_t through(const struct broadcast_tree *tr, int slot)
 {
@@ -142,8 +143,8 @@ static uint64_t through(const struct broadcast_tree *tr, int slot)
     return tr->hops[slot].distance_us + step_us;
 }
 
-/* The neighbour through which the root is nearest in this round; -1: none told of it. `below`: only
- * those that are nearer to the root than this. None whose own way leads through this peer, or that lost its own. */
+/* The slot of the neighbour with the shortest path to the root in this round, or -1. Considers only neighbours whose
+ * own distance is less than `below`, and skips this peer's children. */
 static int nearest(const struct broadcast_tree *tr, const struct ulid *root, uint64_t round,
                    uint64_t below)
 {
@@ -166,7 +167,7 @@ static void begin_round(struct broadcast_tree *tr, struct turn *t)
     tr->heir = (struct ulid){{0}};
     if (tr->begun++ > 0 && looks && root_choice_better(tr->core, t, &tr->heir))
         tr->core->counts.tree_heirs++;
-    /* Above all of an earlier run: the incarnation is. */
+    /* The incarnation in the high bits keeps the round above those of earlier runs. */
     uint64_t least = state_incarnation(t->state) << 32;
     tr->round = (tr->round > least ? tr->round : least) + 1;
     tr->distance_us = tr->told_us = 0;
@@ -193,9 +194,9 @@ static void set_parent(struct broadcast_tree *tr, int slot)
     tr->distance_us = through(tr, slot);
 }
 
-/* The parent went, or has no way itself. Another that is nearer to the root than this peer ever said it was takes its
- * place. Else there is no way in this round, and those below must hear of it, who may have others; the payloads
- * go by anybody who seems to have one. */
+/* The parent is gone or has lost its path. Switches to a neighbour that is nearer to the root than this peer has
+ * advertised in this round. If there is none, advertises BROADCAST_TREE_FAR, because the descendants may have other
+ * paths, and exchanges payloads with any neighbour that appears to have a path. */
 static void lose_parent(struct broadcast_tree *tr, struct turn *t)
 {
     tr->parent = -1;
@@ -237,7 +238,7 @@ static void adopt(struct broadcast_tree *tr, struct turn *t, const struct ulid *
     publish(tr, t);
 }
 
-/* The newest round of the present root that any neighbour told of. */
+/* The newest round of the current root that any neighbour has reported. */
 static uint64_t newest_round(const struct broadcast_tree *tr)
 {
     uint64_t round = tr->round;
@@ -256,7 +257,7 @@ static bool is_lost(const struct broadcast_tree *tr, const struct turn *t)
            (!core_alive(tr->core, &tr->root) && !ulid_equal(&tr->root, &tr->core->self));
 }
 
-/* Within the round: is the way through this neighbour a shorter one? */
+/* Within the current round, adopts the path through this neighbour if it is shorter. */
 static void improve(struct broadcast_tree *tr, struct turn *t, int slot)
 {
     uint64_t before = tr->distance_us;
@@ -276,7 +277,7 @@ static uint64_t incarnation_of(uint64_t round)
     return round >> 32;
 }
 
-/* Some neighbour told of a later life of the root. */
+/* Whether a neighbour has reported a later incarnation of the beacon's root. */
 static bool is_outlived(const struct broadcast_tree *tr, const struct beacon *b)
 {
     for (int i = 0; i < NEIGHBOURS_MAX; i++) {
@@ -287,8 +288,9 @@ static bool is_outlived(const struct broadcast_tree *tr, const struct beacon *b)
     return false;
 }
 
-/* Far above the root's incarnation is no round. Below is one of a former life, whose term may be above that of the
- * present one: with a third root between them each would give way to the next, for ever. */
+/* Rejects rounds far above the root's incarnation, and rounds of an earlier incarnation. The latter may have a
+ * higher term than the current incarnation: with a third root's term in between, the three would replace each other
+ * forever. */
 static bool is_possible(const struct broadcast_tree *tr, const struct beacon *b)
 {
     const struct member *m = members_get(tr->core->members, &b->root);
@@ -298,7 +300,7 @@ static bool is_possible(const struct broadcast_tree *tr, const struct beacon *b)
            !is_outlived(tr, b);
 }
 
-/* Of two roots that both live. */
+/* Whether the beacon's root wins against the current root, when both are alive. */
 static bool outranks(const struct broadcast_tree *tr, const struct beacon *b)
 {
     return b->term > tr->term || (b->term == tr->term && ulid_compare(&b->root, &tr->root) < 0);
@@ -387,8 +389,8 @@ static bool is_lowest(const struct broadcast_tree *tr)
 void broadcast_tree_time(struct broadcast_tree *tr, struct turn *t)
 {
     if (t->now_us >= tr->choose_us) {
-        tr->choose_us =
-            KITH_NEVER; /* also when whoever told of the new round has lost its way meanwhile */
+        /* Also if the neighbour with the new round has lost its path since. */
+        tr->choose_us = KITH_NEVER;
         adopt(tr, t, &tr->root, newest_round(tr));
     }
     if (t->now_us >= tr->publish_us)

@@ -29,41 +29,41 @@
 #include "core/gossip/overlay/neighbours.h"
 
 #define BROADCAST_TREE_ROUND (5 * KITH_SEC)
-/* The root is lost after so long without a new round, and any other will do until the next. */
+/* The root counts as lost after this long without a new round. Any other root is then accepted. */
 #define BROADCAST_TREE_LOST (16 * KITH_SEC)
-/* The distance of whoever has no way. */
+/* The distance of a peer without a path to the root. */
 #define BROADCAST_TREE_FAR UINT64_MAX
-/* What each hop counts beside its way: where packets are lost every hop may cost a retransmission. */
+/* Cost added to each hop's latency, because under packet loss every hop may need a retransmission. */
 #define BROADCAST_TREE_HOP (10 * KITH_MS)
-/* A root looks for a better one in each round; one that was named as better, in one of so many rounds, since the
- * whole tree changes. */
+/* A root searches for a better root in each round. A root that was chosen as heir searches only once in this many
+ * rounds, because a new root changes the whole tree. */
 #define BROADCAST_TREE_SEARCH_EVERY 60
 
-/* What a neighbour told last. */
+/* The contents of a neighbour's latest beacon. */
 struct broadcast_tree_hop {
     struct ulid root, heir;
     uint32_t term;
     uint64_t round, distance_us;
-    bool child; /* it chose this peer for its parent */
+    bool child; /* the neighbour has chosen this peer as its parent */
 };
 
 struct broadcast_tree {
     struct core *core;
     const struct neighbours *links; /* borrowed */
     struct broadcast_tree_hop hops[NEIGHBOURS_MAX];
-    struct ulid root; /* zero: none is known */
-    struct ulid heir; /* that the root named; zero */
+    struct ulid root; /* zero if unknown */
+    struct ulid heir; /* the root's designated successor, or zero */
     uint32_t term;
     uint64_t round;
-    uint64_t distance_us; /* BROADCAST_TREE_FAR: there is no way, `parent` is for payloads only */
+    uint64_t distance_us; /* BROADCAST_TREE_FAR: no path; `parent` only carries payloads */
     uint64_t told_us;     /* the smallest distance that was published in this round */
-    bool named;           /* it is root because the former one said so */
-    uint32_t begun;       /* rounds as root, in a row */
-    int parent;           /* slot; -1: this peer is the root, or none is known */
-    kith_time round_us;   /* when the newest round was heard of */
-    kith_time choose_us;  /* a new round waits for the parent until then; KITH_NEVER */
-    kith_time beacon_us;  /* next round, or next look whether this peer is the root */
-    kith_time publish_us; /* KITH_NEVER: nothing new to tell */
+    bool named;           /* became the root as the previous root's heir */
+    uint32_t begun;       /* consecutive rounds as the root */
+    int parent;           /* neighbour slot; -1 for the root, or if there is no parent */
+    kith_time round_us;   /* when the current round was adopted */
+    kith_time choose_us;  /* deadline for the parent's beacon of a new round, or KITH_NEVER */
+    kith_time beacon_us;  /* next round, or next check whether to become the root */
+    kith_time publish_us; /* time of a deferred beacon, or KITH_NEVER */
 };
 
 void broadcast_tree_init(struct broadcast_tree *tr, struct core *core,
@@ -71,15 +71,15 @@ void broadcast_tree_init(struct broadcast_tree *tr, struct core *core,
 void broadcast_tree_start(struct broadcast_tree *tr, struct turn *t);
 void broadcast_tree_stop(struct broadcast_tree *tr);
 
-/* A slot's neighbour went, or another came. */
+/* Call when a slot loses or gains its neighbour. */
 void broadcast_tree_gone(struct broadcast_tree *tr, struct turn *t, int slot);
 void broadcast_tree_made(struct broadcast_tree *tr, struct turn *t, int slot);
 
-/* beacon and prune of the neighbour in this slot. False: another kind. */
+/* Handles `beacon` and `prune` from the neighbour in this slot. Returns false for other kinds. */
 bool broadcast_tree_receive(struct broadcast_tree *tr, struct turn *t, const struct incoming *in,
                             int slot);
 
-uint32_t broadcast_tree_eager(const struct broadcast_tree *tr); /* slots, as bits */
+uint32_t broadcast_tree_eager(const struct broadcast_tree *tr); /* bitmask of slots */
 
 void broadcast_tree_time(struct broadcast_tree *tr, struct turn *t);
 kith_time broadcast_tree_deadline(const struct broadcast_tree *tr);

@@ -8,9 +8,9 @@
 
 #define CAST_QUEUE_BYTES CASTS_PAYLOADS_MAX
 
-/* Zero-initialized, it is empty. It holds memory only while it is not. */
+/* Empty when zeroed. An empty queue holds no memory. */
 struct cast_queue {
-    struct buf payloads; /* one after the other */
+    struct buf payloads; /* concatenated */
     uint32_t lengths[CASTS_PAYLOADS_MAX_ITEMS];
     uint32_t count;
 };

@@ -1,11 +1,11 @@
 #include "core/gossip/broadcast/missing.h"
 
-/* Of one broadcast, until it is left to repair. */
+/* Pull attempts per broadcast before it is left to repair. */
 #define PULLS_MAX 6
-/* A pull is answered in a round trip or, with one loss, so much later; else another is asked. Each one is a copy
- * in the end, so the next ones wait twice as long. */
+/* Added to a pull's timeout to allow for one lost packet. It doubles with each attempt, because every pull
+ * eventually delivers a copy. */
 #define PULL_MORE (300 * KITH_MS)
-/* A round trip between overloaded hosts waits so often for a CPU. */
+/* How many times a round trip between overloaded hosts waits for a CPU. */
 #define PULL_LAGS 3
 
 struct missing_cast *missing_find(struct missing *m, const struct cast_id *id)
@@ -39,7 +39,7 @@ bool missing_add(struct missing *m, const struct cast_id *id, int slot, kith_tim
     return true;
 }
 
-/* The largest recent lag counts. It is forgotten when no similar one has followed for twice as long. */
+/* Tracks the largest recent lag. It expires after twice its value, unless a similar lag is seen. */
 void missing_saw_lag(struct missing *m, kith_time lag_us, kith_time now_us)
 {
     lag_us = kith_time_min(lag_us, MISSING_LAG_MAX);
@@ -67,10 +67,12 @@ static void wait_for_budget(struct missing *m, struct missing_cast *l, kith_time
 
     if (l->due_us <= now_us &&
         !token_bucket_take(&m->surge_pulls, rate, now_us, 1, /* reserve_permille= */ 0))
-        l->due_us = now_us - now_us % KITH_SEC + KITH_SEC; /* all that wait share a wake-up */
+        /* Align, so that deferred pulls share a wake-up. */
+        l->due_us = now_us - now_us % KITH_SEC + KITH_SEC;
 }
 
-/* The nearest that announced it and was not asked yet; when all were, they are asked again. */
+/* The nearest neighbour that announced the broadcast and has not been tried yet, or -1. Starts over when all have
+ * been tried. */
 static int whom_to_ask(const struct neighbours *links, struct missing_cast *l)
 {
     int best = -1;

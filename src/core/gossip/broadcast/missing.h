@@ -14,13 +14,13 @@
 
 #define MISSING_MAX         256
 #define MISSING_LAG_MAX     (2 * KITH_SEC)
-#define MISSING_AGE_MAX     BROADCAST_KEEP_US /* after that, no neighbour can answer a pull */
-#define MISSING_SURGE_PULLS 5                 /* a second */
+#define MISSING_AGE_MAX     BROADCAST_KEEP_US /* after this, no neighbour can serve a pull */
+#define MISSING_SURGE_PULLS 5                 /* per second */
 #define MISSING_SURGE_BURST 32
 
 struct missing_cast {
     struct cast_id id;
-    uint32_t announced, asked; /* neighbours' slots */
+    uint32_t announced, asked; /* bitmasks of neighbour slots */
     kith_time since_us;        /* the first announcement */
     kith_time due_us;
     uint32_t pulls;
@@ -29,23 +29,23 @@ struct missing_cast {
 struct missing {
     struct missing_cast items[MISSING_MAX];
     uint32_t count;
-    kith_time due_us; /* the first is; KITH_NEVER: there is none */
+    kith_time due_us; /* earliest deadline of the items, or KITH_NEVER */
     kith_time lag_us, lag_until_us;
     struct token_bucket surge_pulls;
 };
 
-/* NULL: it is not missing. */
+/* Returns NULL if the broadcast is not tracked. */
 struct missing_cast *missing_find(struct missing *m, const struct cast_id *id);
-/* A neighbour announced it. False: there is no room. */
+/* Records that the neighbour in `slot` announced the broadcast. Returns false if the table is full. */
 bool missing_add(struct missing *m, const struct cast_id *id, int slot, kith_time now_us,
                  kith_time due_us);
 void missing_drop(struct missing *m, struct missing_cast *l);
-/* The tree delivered a broadcast so long after its announcement. */
+/* Records that the tree delivered a broadcast `lag_us` after its announcement. */
 void missing_saw_lag(struct missing *m, kith_time lag_us, kith_time now_us);
-/* Asks for what is due, by a frame to each neighbour. */
+/* Pulls the broadcasts that are due, with one `graft` frame per neighbour. */
 void missing_pull(struct missing *m, struct core *core, const struct neighbours *links,
                   struct turn *t);
-/* The neighbour in this slot is none any more. */
+/* Call when the slot loses its neighbour. */
 void missing_gone(struct missing *m, int slot);
 
 #endif

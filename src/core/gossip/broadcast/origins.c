@@ -2,14 +2,14 @@
 
 #include "lib/base/mem.h"
 
-/* So many numbers below the highest are told apart; what is older counts as seen. */
+/* Size of the sliding window below the highest number. Older numbers count as seen. */
 #define WINDOW 64
 
 struct origin {
     struct ulid id;
     uint64_t first, top;           /* the first number that arrived, and the highest */
-    uint64_t seen;                 /* bit i: top - i was */
-    struct origin *before, *after; /* who spoke last before it did, and after */
+    uint64_t seen;                 /* bit i is set if top - i was seen */
+    struct origin *before, *after; /* LRU list */
     TREE_ENTRY(origin) by_id;
 };
 
@@ -83,7 +83,7 @@ void origins_mark(struct origins *s, const struct cast_id *id)
         o = add_origin(s, id);
     } else if (id->seq > o->top) {
         uint64_t up = id->seq - o->top;
-        if (id->seq >> 32 != o->top >> 32) { /* it was started again and counts from 1 */
+        if (id->seq >> 32 != o->top >> 32) { /* the origin has restarted, and counts from 1 */
             uint64_t count = id->seq & UINT32_MAX;
             o->seen = count >= WINDOW ? 0 : UINT64_MAX << count;
         } else {

@@ -15,17 +15,17 @@
 struct origin;
 TREE_HEAD(origin_tree, origin);
 
-struct origins { /* a zeroed one is empty */
+struct origins { /* empty when zeroed */
     struct origin_tree tree;
     uint32_t n;
-    struct origin *quietest, *latest; /* who spoke last the longest ago, and just now */
+    struct origin *quietest, *latest; /* ends of the LRU list */
 };
 
-void origins_deinit(struct origins *s); /* it is empty then, and can be used again */
+void origins_deinit(struct origins *s); /* leaves it empty and reusable */
 
 bool origins_seen(const struct origins *s, const struct cast_id *id);
-/* It was not seen, and follows the first number that arrived from its origin. An earlier one is no gap, because it may
- * be older than this peer. It is not seen either, because the first one may have overtaken it. */
+/* Whether `id` is unseen and later than the first number received from its origin. An earlier number is not a gap,
+ * because it may predate this peer. Nor does it count as seen, because it may have been overtaken. */
 bool origins_is_gap(const struct origins *s, const struct cast_id *id);
 void origins_mark(struct origins *s, const struct cast_id *id);
 

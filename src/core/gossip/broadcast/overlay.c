@@ -1,7 +1,6 @@
 /*
- * Composes who is subscribed to (subs.h), the neighbours (neighbours.h), the tree (broadcast_tree.h), what travels
- * along it (broadcast.h) and what is told to whom (relay.h), and decides which of the two ways the cluster is large
- * enough for.
+ * Combines the subscriptions (subs.h), the neighbours (neighbours.h), the tree (broadcast_tree.h), broadcasts
+ * (broadcast.h) and relaying (relay.h), and switches between full and partial view.
  */
 #include "core/gossip/broadcast/overlay.h"
 
@@ -10,10 +9,11 @@
 #include "core/gossip/overlay/subs.h"
 #include "lib/base/mem.h"
 
-/* It is looked who is to be heard when no member changed for so long, and in any case so soon. */
+/* The view is updated after VIEW_DEBOUNCE without a member change, or at the latest VIEW_DELAY_MAX after the first
+ * change. */
 #define LOOK_QUIET  (100 * KITH_MS)
 #define LOOK_LATEST (300 * KITH_MS)
-/* What was published before a neighbour went, or the view became another, still arrives. */
+/* Subscriptions outlast a link or a view mode, so that frames already published still arrive. */
 #define LINGER_LINK (2 * KITH_SEC)
 #define LINGER_VIEW (10 * KITH_SEC)
 
@@ -24,10 +24,10 @@ struct overlay {
     struct broadcast_tree tree;
     struct broadcast *spread;
     struct relay *relay;
-    uint64_t round;     /* of the tree, that was passed on */
-    bool partial;       /* too many to have all in view */
-    kith_time stale_us; /* when a member changed first since it was looked who is to be heard */
-    kith_time look_us;  /* when it is; KITH_NEVER */
+    uint64_t round;     /* the last tree round reported to `links` */
+    bool partial;       /* partial view instead of full view */
+    kith_time stale_us; /* time of the first member change since the last view update */
+    kith_time look_us;  /* next view update, or KITH_NEVER */
 };
 
 struct overlay *overlay_new(struct core *core, struct detect *detect)
@@ -56,9 +56,9 @@ const struct ulid *overlay_whose(const struct overlay *o, struct bytes pub_uri)
     return subs_whose(o->subs, pub_uri);
 }
 
-/* ---- who is in view ---- */
+/* ---- the view ---- */
 
-/* Tells the parts which links ended and which were made. */
+/* Notifies the parts of removed and added links. */
 static void follow(struct overlay *o, struct turn *t)
 {
     uint32_t ended, made;
@@ -115,7 +115,7 @@ static void hear_neighbours(struct overlay *o, struct turn *t)
 {
     for (int i = 0; i < NEIGHBOURS_MAX; i++) {
         if (neighbours_has(&o->links, i))
-            subs_want(o->subs, t, &o->links.slots[i].id); /* its address may be another */
+            subs_want(o->subs, t, &o->links.slots[i].id); /* its address may have changed */
     }
 }
 
@@ -133,7 +133,7 @@ static void look(struct overlay *o, struct turn *t)
         hear_everybody(o, t);
 }
 
-/* When many come or go at once it is looked once. A newcomer waits until it hears of no more. */
+/* Debounces bursts of member changes. A newcomer also waits until it has settled (newcomers.h). */
 static void look_soon(struct overlay *o, kith_time now_us)
 {
     if (o->look_us == KITH_NEVER)
@@ -163,8 +163,8 @@ void overlay_link(struct overlay *o, struct turn *t, const struct event_link *li
 
 /* ---- frames ---- */
 
-/* One record of another's. Counted and named by what is wrong; the rest of the frame is still good. False:
- * its owner has not signed it, see membership/forgery.h. */
+/* Merges one received record. An invalid record is counted and logged, and does not affect the rest of the frame.
+ * Returns false only if its owner's signature cannot be verified (membership/forgery.h). */
 static bool take(struct overlay *o, struct turn *t, const struct incoming *in, struct bytes record)
 {
     struct refusal_log *refusal_log = &o->core->refusal_log;
@@ -191,7 +191,7 @@ static bool take(struct overlay *o, struct turn *t, const struct incoming *in, s
     case STATE_FORGED:
     case STATE_UNPROVEN:
         return false;
-    default: /* old news */
+    default: /* already known */
         break;
     }
     return true;
@@ -207,7 +207,7 @@ static void take_all(struct overlay *o, struct turn *t, const struct incoming *i
         (void)take(o, t, in, records[i]);
 }
 
-/* Neighbours get the beacon of a new round now. */
+/* A new round's beacon wakes the neighbours now, so pings that are due soon go with it. */
 static void look_at_round(struct overlay *o, struct turn *t)
 {
     if (o->round == o->tree.round)
@@ -234,7 +234,7 @@ static void take_rows(struct overlay *o, struct turn *t, const struct incoming *
     arena_deinit(&mem);
 }
 
-/* Others have too many to have all in view: so has this peer, soon. */
+/* Switches to partial view early if a frame shows that other peers use it. */
 static void follow_others(struct overlay *o, struct turn *t, enum wire_kind kind)
 {
     bool theirs = kind == WIRE_LINK_ASK || kind == WIRE_BEACON || kind == WIRE_HAVE;

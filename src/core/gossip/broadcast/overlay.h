@@ -23,54 +23,54 @@
  */
 #include "core/gossip/detector/detect.h"
 
-/* Up to so many live members, this peer included, everybody is in view. */
+/* The view is full with up to this many live members, including this peer. */
 #define OVERLAY_FULL_MAX   8
 #define OVERLAY_FULL_AGAIN 6
-/* A member that died or left may only have stumbled: its subscription stays for this long. */
+/* The subscription to a member that died or left is kept this long, in case it returns. */
 #define OVERLAY_LINGER (30 * KITH_SEC)
 
 struct overlay;
 
-/* detect: has connections of its own; borrowed. */
+/* Borrows `detect`, to relay verdicts over its probe connections. */
 struct overlay *overlay_new(struct core *core, struct detect *detect);
 void overlay_free(struct overlay *o);
 
 /* A member's row or state changed. */
 void overlay_member(struct overlay *o, struct turn *t, const struct ulid *id);
-/* Whose PUB this is; NULL: none that is subscribed to. */
+/* The member that owns this PUB address, or NULL if this peer is not subscribed to it. */
 const struct ulid *overlay_whose(const struct overlay *o, struct bytes pub_uri);
 
-/* An authentic frame of a member came. */
+/* Call for each authenticated frame from a member. */
 void overlay_heard(struct overlay *o, struct turn *t, const struct ulid *from);
 void overlay_link(struct overlay *o, struct turn *t, const struct event_link *link);
-/* rows, and all of proto/overlay.toml. False: another kind. */
+/* Handles `rows` and the messages of proto/overlay.toml. Returns false for other kinds. */
 bool overlay_receive(struct overlay *o, struct turn *t, const struct incoming *in);
-/* A row that another wrote changed here: tells its own subscribers if they may not know. moved: and with it who is
- * alive. */
+/* Call for each changed row. Relays the row to peers that may not have it. `member_changed`: the row changed a
+ * member. */
 void overlay_changed(struct overlay *o, struct turn *t, const struct row *row, bool moved);
 void overlay_broadcast(struct overlay *o, struct turn *t, struct bytes rows_payload);
 struct broadcast *overlay_broadcasts(struct overlay *o); /* borrowed */
 
-/* ---- for parts that carry messages of their own over the same links ---- */
+/* ---- for parts that send their own messages over the overlay's links ---- */
 
-/* Everybody is in view: whoever is alive hears this peer's PUB, and nothing has to be relayed. */
+/* Whether the view is full: every live member subscribes to this peer's PUB, so no relaying is needed. */
 bool overlay_is_full(const struct overlay *o);
-/* Those in view that a payload is sent to at once (the tree), in an order of its own; at most `max`. Returns how
- * many. A message that each passes on to all its eager neighbours but the one it came from reaches everybody
- * once. In full view: every live member, and whoever gets one passes nothing on. */
+/* Lists up to `max` eager neighbours (the tree's links), and returns their number. A message that each peer forwards
+ * to all its eager neighbours except the sender reaches every peer once. In full view, lists all other live members,
+ * and receivers must not forward. */
 size_t overlay_eager(const struct overlay *o, struct ulid *ret, size_t max);
-/* Whether a connection with this member stands on the lane that links have: it is a neighbour. */
+/* Whether the member is a neighbour in partial view, so that a connection to it is already open. */
 bool overlay_stands(const struct overlay *o, const struct ulid *id);
-/* To one member, on the lane of the kind; with neighbours that is a connection that stands. False: no
- * address of it is known. */
+/* Sends to one member, on the lane of the message kind. Neighbours already have an open connection. Returns false if
+ * the member has no known address. */
 bool overlay_send(struct overlay *o, struct turn *t, const struct ulid *id, enum wire_kind kind,
                   struct bytes payload);
-/* The same for what comes often and is soon out of date: to a neighbour on the connection that it made, not to hold up
- * the payloads where packets are lost. */
+/* Like overlay_send(), for frequent, short-lived messages. To a neighbour, it uses the connection that the neighbour
+ * opened, so that packet loss there does not block payloads. */
 bool overlay_send_aside(struct overlay *o, struct turn *t, const struct ulid *id,
                         enum wire_kind kind, struct bytes payload);
 
-/* Nobody is heard: nothing is published until somebody is. */
+/* Suppresses publishing while this peer receives nothing from others. */
 void overlay_hush(struct overlay *o, bool hush);
 
 void overlay_time(struct overlay *o, struct turn *t);

@@ -3,26 +3,27 @@
 #include "core/state/table_schema.h"
 #include "lib/base/mem.h"
 
-/* Rows kept to be passed on at the end of the step. Beyond it they are left to repair. */
+/* Limits of a batch of rows to forward. Further rows are left to repair. */
 #define RELAY_MAX       2048
 #define RELAY_MAX_BYTES (1u << 20)
-/* Where each passes on what is news to it, many at once are no news but a snapshot. */
+/* Lower limit for membership rows while every peer relays them: a larger burst is a state transfer, not fresh
+ * changes. */
 #define RELAY_NEWS_MAX 64
-/* News that come so soon after others wait for more of them: each further frame on a connection that loses
- * packets holds up those behind it, and when many hosts go at once there is one for each. */
+/* Min interval between relayed membership frames. Without batching, a mass failure would cause a frame per host, and
+ * on a lossy connection each frame can block those behind it. */
 #define RELAY_GATHER (100 * KITH_MS)
-/* Verdicts go along so many of the connections for probes, others each time: more ways around a lost packet, but
- * each frame may also be the lost one that holds up those behind it, which are probes and reports there. */
+/* Verdicts also go over this many random probe connections. More paths bypass packet loss, but each extra frame may
+ * itself be lost, and then blocks probes and failure reports. */
 #define RELAY_BY_PROBES 10
-/* Of one death each observer may write a verdict. All need the same row in the end, but whoever has one is in no hurry
- * for another, and it would hold up the verdicts about other deaths. */
+/* Delay for redundant verdicts. Each observer may write a verdict for the same failure. All peers must converge on
+ * one row, but that is not urgent, and must not delay the verdicts about other failures. */
 #define RELAY_SETTLED KITH_SEC
-/* By which connections the neighbours are told verdicts: all that hear this peer, those that it made, those that they
- * made. Where packets are lost they are taken in turn, so that few wait for the one before on the same. */
+/* The connections that carry verdicts to the neighbours: this peer's PUB, those that it opened, or those that the
+ * neighbours opened. Under packet loss they are used round robin, to limit head-of-line blocking. */
 enum by { BY_PUB, BY_OWN, BY_THEIRS, BY_N };
-/* What guests are told waits for more of it. */
+/* Batching delay for rows sent to newcomers. */
 #define TELL_GATHER (30 * KITH_MS)
-/* Records, one after the other. */
+/* A batch of concatenated records. */
 struct pile {
     struct buf records;
     uint32_t *len;
@@ -35,15 +36,15 @@ struct relay {
     struct detect *detect;
     struct broadcast *spread;
     bool hush;
-    uint32_t turns;             /* of enum by */
-    kith_time lingers_until_us; /* in full view since lately: others may not be yet */
-    kith_time relayed_us;       /* when news were passed on last */
-    kith_time settled_us;       /* when `settled` is passed on; KITH_NEVER */
-    kith_time tell_us;          /* when `told` is; KITH_NEVER: there are none */
-    struct pile news;           /* about members, to be published */
-    struct pile settled; /* the same, but nobody's state changed by them: there is no hurry */
-    struct pile pushed;  /* others, pushed by one that has all in view */
-    struct pile told;    /* about members, for guests and the host */
+    uint32_t turns;             /* round-robin counter for enum verdict_path */
+    kith_time lingers_until_us; /* see relay_linger() */
+    kith_time relayed_us;       /* when `news` was last flushed */
+    kith_time settled_us;       /* when to flush `redundant`, or KITH_NEVER */
+    kith_time tell_us;          /* when to flush `for_newcomers`, or KITH_NEVER */
+    struct pile news;           /* membership rows to publish */
+    struct pile settled;        /* verdicts that changed no member's state */
+    struct pile pushed;         /* other rows, pushed by a peer in full view */
+    struct pile told;           /* membership rows for newcomers and this peer's seed */
 };
 
 struct relay *relay_new(struct core *core, const struct neighbours *links, struct detect *detect,
@@ -90,7 +91,7 @@ static void pile_add(struct pile *p, struct bytes record, uint32_t max)
     p->len[p->n++] = (uint32_t)record.len;
 }
 
-/* The records of a pile, which is empty afterwards; they live in `mem`. */
+/* Moves the records into `mem`, and empties the batch. */
 static struct rows pile_take(struct pile *p, struct arena *mem)
 {
     struct bytes all = arena_bytes(mem, buf_bytes(&p->records));
@@ -106,13 +107,13 @@ static struct rows pile_take(struct pile *p, struct arena *mem)
     return rows;
 }
 
-/* Some hear this peer and not those whom it hears. */
+/* Whether some subscribers of this peer may not be subscribed to a row's source. */
 static bool relays(const struct relay *r, const struct turn *t, bool partial)
 {
     return partial || t->now_us < r->lingers_until_us;
 }
 
-/* Newcomers hear of it by whoever let them in, and that one by them. */
+/* A seed and the newcomers that it admitted forward membership changes to each other. */
 static void tell_later(struct relay *r, struct turn *t, const struct row *row)
 {
     bool own = ulid_equal(&row->origin, &r->core->self);
@@ -170,7 +171,7 @@ static void tell_neighbours(const struct relay *r, struct turn *t, enum by by, s
     }
 }
 
-/* To all neighbours; verdicts also go along the connections of the probes. */
+/* Publishes to all neighbours. Verdicts also go over probe connections. */
 static void publish_news(struct relay *r, struct turn *t, const struct rows *rows, bool partial)
 {
     bool in_turn = partial && core_sees_loss(r->core);
@@ -201,7 +202,7 @@ static void publish_news(struct relay *r, struct turn *t, const struct rows *row
     arena_deinit(&mem);
 }
 
-/* What is about members goes from each to all its neighbours, the rest along the tree. */
+/* Floods membership rows to all neighbours, and sends the other rows along the tree. */
 static void broadcast_partial(struct relay *r, struct turn *t, const struct rows *all,
                               struct arena *mem)
 {
@@ -266,7 +267,7 @@ static void pass_on_settled(struct relay *r, struct turn *t)
     arena_deinit(&mem);
 }
 
-/* What the host itself told is told it again when guests are: it is no news there, and a few frames. */
+/* The batch may echo rows back to the seed that sent them. That is harmless, and costs only a few frames. */
 static void tell_now(struct relay *r, struct turn *t)
 {
     struct arena mem = {0};

@@ -3,13 +3,13 @@
 /*
  * Decides which newly received rows are forwarded to other peers, by which paths, and when.
  *
- * Membership rows are small and urgent. In partial view, each peer to which one is new publishes it again. Verdicts
- * also go over the probe connections, and under packet loss over different connections to the neighbours each time.
- * Guests (newcomers.h) receive these rows on the connection of their hello. All other rows go along the tree
- * (broadcast.h). Bursts are collected for some tens of milliseconds, in batches of at most 2,048 rows and 1 MiB. What
- * does not fit is left to repair.
+ * Membership rows are small and urgent. In partial view, each peer republishes those that are new to it. Verdicts also
+ * go over the probe connections, and under packet loss they rotate among the connections to the neighbours. Newcomers
+ * (newcomers.h) receive membership rows on the connection of their hello. All other rows go along the tree
+ * (broadcast.h). Bursts are collected for some tens of milliseconds, in batches of at most 2,048 rows and 1 MiB. Rows
+ * beyond that are left to repair.
  *
- * `partial` always means that there are too many members to have all in view (overlay.h).
+ * The parameter `partial` is true in partial view (overlay.h).
  */
 #include "core/gossip/broadcast/broadcast.h"
 #include "core/gossip/common/core.h"
@@ -17,19 +17,20 @@
 
 struct relay;
 
-/* The others are borrowed for as long as it lives. */
+/* All arguments are borrowed for the relay's lifetime. */
 struct relay *relay_new(struct core *core, const struct neighbours *links, struct detect *detect,
                         struct broadcast *spread);
 void relay_free(struct relay *r);
 
-/* A row changed here. moved: a member's state did by it. */
+/* Call for each changed row. `member_changed`: the row changed a member. */
 void relay_changed(struct relay *r, struct turn *t, const struct row *row, bool moved,
                    bool partial);
-/* Own rows, and what the step has changed, as a payload of kind rows. */
+/* Broadcasts this peer's own changes, given as a `rows` payload. */
 void relay_broadcast(struct relay *r, struct turn *t, struct bytes rows_payload, bool partial);
-/* All are in view since now: others may not have that view before `until_us`, and are still told as in partial view. */
+/* Call on switching to full view. Relaying continues as in partial view until `until_us`, because other peers may
+ * switch later. */
 void relay_linger(struct relay *r, kith_time until_us);
-/* Nobody is heard: nothing is told until somebody is. */
+/* Suppresses all sending while this peer receives nothing from others. */
 void relay_hush(struct relay *r, bool hush);
 
 void relay_time(struct relay *r, struct turn *t, bool partial);

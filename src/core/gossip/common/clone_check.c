@@ -6,9 +6,9 @@
 struct known {
     struct ulid id;
     uint64_t incarnation;
-    struct ulid boot;   /* of the row with the highest incarnation */
-    struct ulid former; /* the boot before that; zero */
-    struct ulid banned; /* zero */
+    struct ulid boot;   /* from the row with the highest incarnation */
+    struct ulid former; /* the boot before that, or zero */
+    struct ulid banned; /* the clone's boot, or zero */
     TREE_ENTRY(known) by_id;
 };
 
@@ -42,7 +42,7 @@ void clone_check_free(struct clone_check *b)
 static struct known *get(const struct clone_check *b, const struct ulid *id)
 {
     struct known key = {.id = *id};
-    /* The macro wants a tree it could change; finding does not. */
+    /* Copy the head, because TREE_FIND takes a non-const tree. */
     struct known_tree tree = b->known;
     return TREE_FIND(known_tree, &tree, &key);
 }

@@ -14,11 +14,11 @@ struct clone_check;
 struct clone_check *clone_check_new(void);
 void clone_check_free(struct clone_check *b);
 
-/* A member row was seen. True: it proves a clone that was not known before. */
+/* Records a member row. Returns true if it reveals a new clone. */
 bool clone_check_row(struct clone_check *b, const struct ulid *id, uint64_t incarnation,
                      const struct ulid *boot);
 
-/* This boot of this id is an intruder. */
+/* Whether this boot of the node is a detected clone. */
 bool clone_check_banned(const struct clone_check *b, const struct ulid *id,
                         const struct ulid *boot);
 

@@ -7,10 +7,10 @@
 struct neighbour {
     struct ulid id;
     TREE_ENTRY(neighbour) by_id;
-    struct coord place; /* as it told last */
+    struct coord place; /* as last reported */
     kith_time samples_us[COORDINATES_SAMPLES];
-    uint32_t samples_n; /* ever */
-    uint32_t probes;    /* ever sent */
+    uint32_t samples_n; /* total recorded */
+    uint32_t probes;    /* total sent */
     kith_time seen_us;
 };
 
@@ -25,10 +25,11 @@ struct coordinates {
     const struct ulid *self;
     struct vivaldi_self place;
     struct neighbour_tree neighbours;
-    uint32_t measured;    /* updates of its own place */
+    uint32_t measured;    /* number of updates of `coord` */
     kith_time typical_us; /* round trip, smoothed over all neighbours */
-    struct coord told;    /* its own row */
-    kith_time row_at_us;  /* not before; 0: before the first measurement */
+    struct coord told;    /* contents of this peer's row */
+    /* Earliest next row write; KITH_NEVER until there are enough measurements. */
+    kith_time row_at_us;
     kith_time row_gap_us;
 };
 
@@ -75,7 +76,7 @@ static struct neighbour *get(struct coordinates *a, const struct turn *t, const 
     return n;
 }
 
-/* Of the latest samples; the lower one of an even number. 0: there are none. */
+/* The lower median of the latest samples; 0 if there are none. */
 static kith_time median(const struct neighbour *n)
 {
     kith_time sorted_us[COORDINATES_SAMPLES];
@@ -173,7 +174,7 @@ void coordinates_time(struct coordinates *a, struct turn *t, size_t alive, bool 
         wait_us = a->row_gap_us > share_us ? a->row_gap_us : share_us;
         a->row_gap_us = kith_time_min(2 * a->row_gap_us, COORDINATES_ROW_MAX);
     }
-    /* A quarter to either side, so that those who started together do not write together. */
+    /* Jitter of 25 %, so that peers that started together do not write together. */
     a->row_at_us =
         t->now_us + wait_us * 3 / 4 + (kith_time)rng_below(t->rng, (uint64_t)wait_us / 2);
 }

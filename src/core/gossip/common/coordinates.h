@@ -18,21 +18,23 @@
 
 #define COORDINATES_EAGER   8
 #define COORDINATES_EVERY   8
-#define COORDINATES_SAMPLES 5 /* round trips of one peer that the median is of */
-/* Measurements before the place is worth telling. */
+#define COORDINATES_SAMPLES 5 /* window of the median round trip, per peer */
+/* Measurements needed before the coordinates are first published. */
 #define COORDINATES_SETTLED 16
-/* Between two rows: doubles with each. */
+/* Interval between this peer's row writes. It doubles with each write. */
 #define COORDINATES_ROW_FIRST KITH_MIN
 #define COORDINATES_ROW_MAX   (16 * KITH_MIN)
-/* Of all peers together: a row costs each of them some 800 bytes where the cluster is large (broadcast.h). */
+/* Cluster-wide interval between row writes. In a large cluster, a row costs each peer about 800 bytes (broadcast.h). */
 #define COORDINATES_ROWS_APART (1500 * KITH_MS)
-/* Where packets are lost, so much seldomer: the rows of a thousand would hold up all else that is spread. */
+/* Under packet loss, rows are written this many times less often. The rows of a thousand peers would delay all other
+ * broadcasts. */
 #define COORDINATES_ROWS_LOSS 8
-/* A row wakes each peer some ten times and its disk; nobody waits for places in a cluster where all probe many. */
+/* Min interval per member. A row wakes each peer about ten times and causes a disk write, and in a small cluster
+ * probes already carry most coordinates. */
 #define COORDINATES_ROWS_SPREAD (2 * KITH_MIN)
-/* A move that is no news, however near the others are. */
+/* A smaller movement is never published, however near the other peers are. */
 #define COORDINATES_MOVE_MIN_US 200
-/* A peer that was not measured for so long is no neighbour any more. */
+/* A peer's samples are dropped after this long without a probe. */
 #define COORDINATES_FORGET (2 * KITH_MIN)
 
 struct coordinates;
@@ -40,26 +42,25 @@ struct coordinates;
 struct coordinates *coordinates_new(const struct ulid *self); /* borrowed */
 void coordinates_free(struct coordinates *a);
 
-/* A probe is about to go to a peer: adds what it is to carry. */
+/* Call before sending a probe. Adds the coordinates and the round trip to some probes. */
 void coordinates_probe(struct coordinates *a, struct turn *t, const struct ulid *to,
                        struct probe *p);
-/* It was answered after rtt_us (> 0). */
+/* Records a probe's ack. `rtt_us` must be positive. */
 void coordinates_answered(struct coordinates *a, struct turn *t, const struct ulid *from,
                           const struct probe_ack *ack, kith_time rtt_us);
-/* A peer's probe came: adds what its answer is to carry. */
+/* Processes a received probe. If it carries coordinates, adds this peer's to the ack. */
 void coordinates_probed(struct coordinates *a, struct turn *t, const struct ulid *from,
                         const struct probe *p, struct probe_ack *ack);
 
-/* Writes its own row when it is due. alive: how many live members there are. loss: packets are lost, see
- * core_sees_loss(). */
+/* Writes this peer's row when it is due. `alive` is the number of live members, and `loss` is core_sees_loss(). */
 void coordinates_time(struct coordinates *a, struct turn *t, size_t alive, bool loss);
 kith_time coordinates_deadline(const struct coordinates *a);
 
-/* The estimate for any two peers, this one among them or not; 0: not known. */
+/* The estimated round trip between any two peers; 0 if unknown. */
 uint64_t coordinates_rtt_us(const struct coordinates *a, const struct state *state,
                             const struct ulid *from, const struct ulid *to);
-/* Peers that told their place with a probe lately, in order of id: some twenty, and as random as the rings are. At
- * most COORDINATES_PEERS_MAX; returns how many. */
+/* coordinates_peers() lists, in id order, the peers whose coordinates recently arrived with a probe or ack: a
+ * pseudo-random sample of about twenty. Returns their number, at most COORDINATES_PEERS_MAX. */
 #define COORDINATES_PEERS_MAX 32
 struct coordinates_peer {
     struct ulid id;
@@ -67,7 +68,7 @@ struct coordinates_peer {
 };
 size_t coordinates_peers(const struct coordinates *a,
                          struct coordinates_peer ret[COORDINATES_PEERS_MAX]);
-/* The place of a peer as it is known here. */
+/* The latest known coordinates of a peer; zeroed if unknown. */
 struct coord coordinates_place(const struct coordinates *a, const struct state *state,
                                const struct ulid *id);
 

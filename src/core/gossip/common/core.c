@@ -2,7 +2,7 @@
 
 #include "core/state/merge.h"
 
-/* This share of late answers, in 65536ths. */
+/* The fraction of late acks that indicates packet loss, in 1/65536. */
 #define LOSS 20000
 
 struct bytes core_uri(const struct core *c, const struct ulid *id, enum addr_role role)
@@ -28,7 +28,7 @@ bool core_alive(const struct core *c, const struct ulid *id)
 
 void core_saw_delay(struct core *c, bool late)
 {
-    /* A mean that forgets one part in 32 with each; in 65536ths, so that small steps are not lost. */
+    /* EWMA with a weight of 1/32. The scale of 65536 keeps small steps from rounding to zero. */
     c->late_share += ((late ? 65536 : 0) - c->late_share) / 32;
 }
 
@@ -58,7 +58,7 @@ static bool is_dead(const struct core *c, const struct member *m)
            !ulid_equal(&m->id, &c->self);
 }
 
-/* Each as likely: the second of two passes stops at the one drawn. */
+/* Uniform choice in two passes: count the dead members, then walk to a random index. */
 const struct member *core_any_dead(const struct core *c, struct turn *t)
 {
     const struct member *m;
@@ -77,7 +77,8 @@ const struct member *core_any_dead(const struct core *c, struct turn *t)
     return NULL;
 }
 
-#define RESTARTS_ABOVE_FROM 4 /* feature level of hosts that restart above such a verdict */
+/* From this feature level on, a forgotten host restarts with an incarnation above the verdict's. */
+#define RESTARTS_ABOVE_FROM 4
 
 int core_forget(const struct core *c, struct turn *t, const struct member *m, bool for_good,
                 const char *why)
@@ -90,7 +91,7 @@ int core_forget(const struct core *c, struct turn *t, const struct member *m, bo
         .forgotten = true,
     };
     const struct row *held = state_get(t->state, TABLE_ID_VERDICT, ulid_bytes(&m->id));
-    /* A later verdict or withdrawal at its present incarnation must not replace this one. */
+    /* A later verdict or withdrawal at the member's current incarnation must not replace this verdict. */
     bool above = m->row && m->row->feature >= RESTARTS_ABOVE_FROM;
     uint64_t major = for_good ? STATE_MAJOR_MAX : m->incarnation + above;
     if (held && held->version.major > major)

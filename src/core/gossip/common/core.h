@@ -15,24 +15,24 @@
 #include "core/state/votes.h"
 #include "lib/base/histogram.h"
 
-/* Counters of `kith info`, by name. */
+/* The counters of `kith info`. The field names are also the displayed names. */
 #define CORE_COUNTS(X)                                                                             \
     X(probes_sent)                                                                                 \
-    X(probes_answered) /* by others, in time or late */                                            \
+    X(probes_answered) /* acks received, even late ones */                                         \
     X(probes_missed)                                                                               \
     X(probes_received)                                                                             \
-    X(probe_late_us)    /* how late a second's probes were sent, at most */                        \
-    X(suspicions)       /* of this peer: two misses in a row */                                    \
-    X(suspicions_ended) /* the suspect answered after all */                                       \
+    X(probe_late_us)    /* max delay of a probe round */                                           \
+    X(suspicions)       /* raised by this peer */                                                  \
+    X(suspicions_ended) /* the suspect responded */                                                \
     X(reports_received)                                                                            \
-    X(accusations) /* told to members considered dead who spoke */                                 \
+    X(accusations) /* notices sent to members considered dead */                                   \
     X(verdicts_written)                                                                            \
     X(verdicts_withdrawn)                                                                          \
-    X(verdicts_refuted) /* by whoever ran all the while: they were false, or it was cut off */     \
+    X(verdicts_refuted) /* the member never stopped: false positive or partition */                \
     X(refutations)      /* own incarnation raised */                                               \
-    X(pauses)           /* this peer did not run for a while */                                    \
-    X(doubt)            /* now: how far it stretches its own time-outs */                          \
-    X(lag_us)           /* now: how long its threads wait for a CPU */                             \
+    X(pauses)           /* stalls of this peer */                                                  \
+    X(doubt)            /* gauge: Lifeguard local health score */                                  \
+    X(lag_us)           /* gauge: how long threads wait for a CPU */                               \
     X(hellos_sent)                                                                                 \
     X(hellos_admitted)                                                                             \
     X(hellos_refused)                                                                              \
@@ -40,26 +40,26 @@
     X(rows_new)                                                                                    \
     X(rows_relayed)                                                                                \
     X(broadcasts)                                                                                  \
-    X(broadcasts_kept) /* not sent because nobody was heard */                                     \
-    X(subscriptions)   /* now */                                                                   \
-    X(repairs_asked)   /* a digest differed */                                                     \
-    X(neighbours)      /* now; 0 in full view */                                                   \
+    X(broadcasts_kept) /* suppressed while isolated */                                             \
+    X(subscriptions)   /* gauge */                                                                 \
+    X(repairs_asked)   /* after a digest mismatch */                                               \
+    X(neighbours)      /* gauge; 0 in full view */                                                 \
     X(links_made)                                                                                  \
     X(links_ended)                                                                                 \
-    X(tree_parents)      /* how often it chose another parent in the tree */                       \
-    X(tree_cuts)         /* how often it lost its parent and knew no way in that round */          \
-    X(tree_heirs)        /* how often it found a better root than itself */                        \
-    X(payloads_received) /* broadcasts that came along the tree, copies counted */                 \
-    X(payloads_new)      /* of these, for the first time */                                        \
-    X(payloads_pulled)   /* of these, as answer to a graft */                                      \
+    X(tree_parents)      /* parent changes */                                                      \
+    X(tree_cuts)         /* parent lost with no other path */                                      \
+    X(tree_heirs)        /* handovers to a better root */                                          \
+    X(payloads_received) /* broadcasts, including duplicates */                                    \
+    X(payloads_new)      /* received for the first time */                                         \
+    X(payloads_pulled)   /* received in response to a graft */                                     \
     X(grafts_sent)                                                                                 \
     X(grafts_answered)                                                                             \
-    X(payloads_missed)  /* announced, never got: left to repair */                                 \
-    X(convergence_late) /* rows that took longer than CORE_LATE from their writer to here */       \
-    X(tombstones)       /* now: deleted rows that wait until all have confirmed them */            \
+    X(payloads_missed)  /* announced, but left to repair */                                        \
+    X(convergence_late) /* rows that took over CORE_LATE to arrive */                              \
+    X(tombstones)       /* gauge: deleted rows awaiting confirmation */                            \
     X(tombstones_collected)
 
-#define CORE_LATE (5 * KITH_SEC) /* what deploy/prometheus calls slow */
+#define CORE_LATE (5 * KITH_SEC) /* the threshold for slow in deploy/prometheus */
 
 struct core_counts {
 #define CORE_COUNT_FIELD(name) uint64_t name;
@@ -67,7 +67,7 @@ struct core_counts {
 #undef CORE_COUNT_FIELD
 };
 
-/* A round trip that the failure detector measured, for whoever looks for members that are near. */
+/* Recent round trips from the failure detector, used to find nearby members. */
 #define CORE_TRIPS 16
 struct core_trip {
     struct ulid id;
@@ -82,58 +82,63 @@ struct core {
     struct transports *ways;
     struct ulid self, boot;
     bool wan, insecure;
-    bool member;          /* in a cluster: its keys are known, its own row is written */
-    bool leaving;         /* said goodbye */
-    kith_time settles_us; /* let in just now: makes no connections that are to stand before; 0 */
-    kith_time settles_latest_us; /* further joins delay settles_us at most until then */
-    struct buf host; /* URI of the seed that admitted it; gets its member changes until then */
-    bool by_host;    /* this step's frame came from there */
+    bool member;  /* has joined a cluster: the keys are known and the member row is written */
+    bool leaving; /* has announced its departure */
+    /* A newly admitted peer opens no long-lived connections before this time. 0 for other peers. */
+    kith_time settles_us;
+    kith_time settles_latest_us; /* upper limit when further joins postpone settles_us */
+    /* The seed that admitted this peer. It is sent membership changes until settles_us. */
+    struct buf host;
+    bool by_host; /* this step's frame came from that seed */
     struct newcomers guests;
     struct first_start first_start; /* membership/first_start.h */
     uint64_t store;                 /* member_row.store */
     uint64_t anew;      /* stamp of the last verdict that forgot this peer, see rejoin.h */
-    bool begins_anew;   /* the rows are to be dropped, and the daemon to start once more */
-    bool directed;      /* this step's frame came on a connection made for it, not from a PUB */
-    kith_time heard_us; /* when any other member was heard last */
-    /* How long this host's threads wait for a CPU, and what it adds to timeouts (detector/local_health.h). Without it
-     * an overloaded host gives up on slow responses and asks again, which keeps all hosts overloaded. */
+    bool begins_anew;   /* all rows must be dropped, and the daemon restarted */
+    bool directed;      /* this step's frame was sent directly, not through a PUB */
+    kith_time heard_us; /* time of the last frame from any other member */
+    /* How long this host's threads wait for a CPU, and the resulting extension of timeouts
+     * (detector/local_health.h). Without it, an overloaded host would time out on slow responses and retry, which
+     * keeps all hosts overloaded. */
     kith_time lag_us, allowance_us;
     kith_time surge_until_us; /* see gossip_surge() */
-    kith_time well_since_us; /* most of those it probes answer in time since then; 0: they do not */
-    bool pushed;             /* this step's frame was a push of rows */
-    bool fresh;              /* what rows this step's frame brings are changes, not repair */
+    kith_time well_since_us;  /* since when most probes are acked on time; 0 if they are not */
+    bool pushed;              /* this step's frame was a push of rows */
+    bool fresh;               /* this step's rows are live changes, not repair */
     struct core_trip trips[CORE_TRIPS];
-    int32_t
-        late_share; /* of the latest answers to its probes, those delayed as by a lost packet; in 65536ths */
-    uint32_t trips_n; /* measured in all; the latest is trips[(trips_n - 1) % CORE_TRIPS] */
+    /* Moving average of the fraction of probe acks that were delayed by apparent packet loss, in 1/65536. */
+    int32_t late_share;
+    uint32_t trips_n; /* total count; the latest is trips[(trips_n - 1) % CORE_TRIPS] */
     struct refusal_log refusal_log;
     struct core_counts counts;
-    struct histogram
-        convergence; /* from a change at its writer, by its stamp, to its arrival here */
+    /* Delay from a row's write timestamp to its arrival at this peer. */
+    struct histogram convergence;
 };
 
-/* Where a member answers; len 0: it is unknown or tells no such address. */
+/* A member's address for this role; empty if the member or the address is unknown. */
 struct bytes core_uri(const struct core *c, const struct ulid *id, enum addr_role role);
-/* Its name for people, or its id when it has none. */
+/* A member's display name. Falls back to its id, which is written to `mem`. */
 struct bytes core_name(const struct core *c, const struct ulid *id, struct ulid_text *mem);
 bool core_alive(const struct core *c, const struct ulid *id);
-/* An answer to a probe came; was a packet lost on the way? Half of it counts after 22 more. */
+/* Records whether a probe ack was late enough to suggest packet loss. The half-life is 22 samples. */
 void core_saw_delay(struct core *c, bool late);
-/* Three in ten answers come late: between 10 % of the packets are lost, where a fifth does, and 30 %, where half do. */
+/* Whether about 30 % or more of the acks are late. For comparison, 10 % packet loss delays a fifth of the acks, and
+ * 30 % loss delays half. */
 bool core_sees_loss(const struct core *c);
 static inline bool core_is_surging(const struct core *c, kith_time now_us)
 {
     return now_us < c->surge_until_us;
 }
-/* Live members but this one, which may be considered dead itself. */
+/* The number of other live members. Correct even if this peer is considered dead. */
 size_t core_others(const struct core *c);
 void core_measured(struct core *c, const struct ulid *id, kith_time rtt_us);
-/* A live member other than this one, at random; NULL when there is none. */
+/* A random live member other than this peer, or NULL. */
 const struct member *core_any(const struct core *c, struct turn *t);
-/* A dead one that is not forgotten. */
+/* A random dead member that is not forgotten, or NULL. */
 const struct member *core_any_dead(const struct core *c, struct turn *t);
-/* Writes that a member that is not alive is forgotten: up to its present incarnation, so that it may come back,
- * or for good, whoever still passes a row of it on. 0, or as state_put(): this peer cannot write now. */
+/* Writes a verdict that forgets a member that is not alive. The verdict covers the member's current incarnation, so
+ * it may rejoin. With `permanent`, it covers all incarnations, even if the member's rows still circulate. Returns 0,
+ * or the error of state_put(). */
 int core_forget(const struct core *c, struct turn *t, const struct member *m, bool for_good,
                 const char *why);
 

@@ -14,7 +14,7 @@ void newcomers_add(struct newcomers *g, kith_time now_us, uint64_t route, uint64
 {
     for (uint32_t i = 0; i < g->n; i++) {
         if (g->list[i].route == route) {
-            drop(g, i); /* it asked twice */
+            drop(g, i); /* a repeated hello */
             break;
         }
     }

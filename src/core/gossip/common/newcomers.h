@@ -13,30 +13,31 @@
 #include "core/state/turn.h"
 
 #define NEWCOMERS_MAX 128
-/* A guest hears for so long: it has settled, and what came meanwhile was compared. */
+/* How long a newcomer is sent changes. By then it has settled, and has run anti-entropy. */
 #define NEWCOMERS_STAY (5 * KITH_SEC)
 /* A newcomer opens no lasting connections until its seed has reported no change of members for this time. */
 #define NEWCOMERS_SETTLE (400 * KITH_MS)
-/* It waits no longer than this after its admission. */
+/* Upper limit of that wait, counted from the admission. */
 #define NEWCOMERS_SETTLE_MAX (1200 * KITH_MS)
 
 struct newcomers {
     struct {
         uint64_t route;
-        uint64_t token; /* of the batch that its welcome waits for: nothing may come before it */
+        /* Store token that the welcome waits for; no frame may overtake the welcome. */
+        uint64_t token;
         kith_time until_us;
     } list[NEWCOMERS_MAX]; /* the oldest first */
     uint32_t n;
 };
 
-/* Whoever is at this route was let in. `token`: what the welcome waits for. */
+/* Records a peer that was admitted on this route. `token` is the store token that its welcome waits for. */
 void newcomers_add(struct newcomers *g, kith_time now_us, uint64_t route, uint64_t token);
 /* Whether the peer at this route was admitted after `since_us`, which is at most NEWCOMERS_STAY ago. */
 bool newcomers_has(const struct newcomers *g, uint64_t route, kith_time since_us);
-/* Are there any? Lets go of those whose time is over. */
+/* Removes expired entries, and returns whether any remain. */
 bool newcomers_any(struct newcomers *g, kith_time now_us);
-/* Sends `news` to all of them once this peer's own rows among it are on disk, and to whoever let this peer in
- * itself just now; len 0: nobody did. */
+/* Sends `news` to all newcomers once this peer's rows are on disk. Also sends it to `seed_uri`, the peer that
+ * recently admitted this peer, unless that is empty. */
 void newcomers_tell(const struct newcomers *g, struct turn *t, struct bytes news,
                     struct bytes host_uri);
 

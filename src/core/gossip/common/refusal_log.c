@@ -4,7 +4,7 @@
 
 #include <stdarg.h>
 
-/* A line of the log stays a line of readable length whatever is in it. */
+/* Longer messages are truncated. */
 #define TEXT_MAX 400
 
 static const char *const names[REFUSALS] = {
@@ -19,7 +19,7 @@ const char *refusal_name(enum refusal why)
     return names[why];
 }
 
-/* FNV-1a: two sources that share a hash share an hour, no more harm than that. */
+/* FNV-1a. A collision only makes two sources share a rate limit. */
 static uint64_t hash(uint64_t h, const uint8_t *data, size_t len)
 {
     for (size_t i = 0; i < len; i++)
@@ -37,7 +37,7 @@ static uint64_t identify(enum refusal why, struct bytes from, const char *format
     return hash(h, text.data, text.len);
 }
 
-/* The entry to name it by; NULL: its hour is not over, or there is no room. */
+/* Returns the entry if a line may be logged now, or NULL if it is rate-limited or the table is full. */
 static struct refusal_log_entry *due(struct refusal_log *n, uint64_t who, kith_time now_us)
 {
     struct refusal_log_entry *oldest = NULL;

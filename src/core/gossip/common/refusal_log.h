@@ -14,43 +14,43 @@
 
 /* Why a frame, or something in it, was refused. */
 enum refusal {
-    REFUSAL_GARBAGE, /* no frame of ours, or one of another cluster or version */
-    REFUSAL_PAYLOAD, /* the payload is not what its kind says */
+    REFUSAL_GARBAGE, /* not a Kith frame, or from another cluster or version */
+    REFUSAL_PAYLOAD, /* the payload is invalid for its message kind */
     REFUSAL_KEY,     /* a key that is not admitted sent something other than hello */
     REFUSAL_REVOKED, /* an admitted key that was revoked */
-    REFUSAL_SENDER,  /* the key, or the address, belongs to another id than the envelope says */
+    REFUSAL_SENDER,  /* the key or address does not belong to the id in the envelope */
     REFUSAL_CLONE,   /* the second of two live peers with one id */
-    REFUSAL_VERB,    /* this principal may not do that */
-    REFUSAL_HELLO,   /* a certificate that does not hold */
-    REFUSAL_RATE,    /* more hellos than are read */
+    REFUSAL_VERB,    /* the principal may not send this request */
+    REFUSAL_HELLO,   /* an invalid certificate */
+    REFUSAL_RATE,    /* the rate limit for hellos is exceeded */
     REFUSAL_OWNER,   /* a row that its origin may not write */
-    REFUSAL_ROW,     /* not a row, out of bounds, or frozen with other content */
-    REFUSAL_AHEAD,   /* a row from the future */
+    REFUSAL_ROW,     /* malformed, out of bounds, or a change to an immutable row */
+    REFUSAL_AHEAD,   /* a row with a future timestamp */
     REFUSALS,
 };
 
-const char *refusal_name(enum refusal why); /* "clone" */
+const char *refusal_name(enum refusal why); /* for example "clone" */
 
 struct refusal_log_entry {
-    uint64_t who; /* hash of address and reason */
+    uint64_t who; /* hash of the address, reason and format string */
     kith_time again_us;
-    uint64_t since; /* refused and not named since the last line */
+    uint64_t since; /* refusals not logged since the last line */
 };
 
-struct refusal_log { /* a zeroed one is valid and empty */
+struct refusal_log { /* valid and empty when zeroed */
     struct refusal_log_entry entries[REFUSAL_LOG_MAX];
     uint32_t entries_n;
     uint64_t refused[REFUSALS];
-    uint64_t unnamed; /* for want of an entry */
+    uint64_t unnamed; /* not logged because the table was full */
 };
 
-/* Counts; and writes the line when this address and reason have not been named within the hour. The
- * text says what is wrong and what to do; the address is put before it. `from` empty: from nowhere
- * in particular. Ports of addresses are part of `from` only where the peer itself connected. */
+/* Counts a refusal, and logs it unless the same address, reason and format were logged within the hour. The message
+ * should state the problem and the fix; the address is prepended. `from` is empty if the sender is unknown, and
+ * includes a port only for outbound connections. */
 void refusal_log_refuse(struct refusal_log *n, struct turn *t, enum refusal why, struct bytes from,
                         const char *format, ...) __attribute__((format(printf, 5, 6)));
 
-/* The two halves, for what is counted at once and named later. */
+/* The two halves of refusal_log_refuse(), for counting immediately and logging later. */
 void refusal_log_count(struct refusal_log *n, enum refusal why);
 void refusal_log_name(struct refusal_log *n, struct turn *t, enum refusal why, struct bytes from,
                       const char *format, ...) __attribute__((format(printf, 5, 6)));

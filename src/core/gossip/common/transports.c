@@ -3,17 +3,17 @@
 #include "lib/base/mem.h"
 #include "lib/base/tree.h"
 
-/* One member with several ways that this peer has to do with. */
+/* Failover state for a member that has several transports. */
 struct path {
     struct ulid id;
-    kith_time owed_us;  /* since when an answer is; 0: none is */
-    kith_time tried_us; /* when the others were tried last for want of it; 0: not for this one */
-    kith_time left_us;  /* when a way was left last; 0: never */
-    kith_time
-        back_at_us; /* when the more wanted ones are tried again; KITH_NEVER: the best is in use */
+    kith_time owed_us;  /* 0 if no probe is outstanding */
+    kith_time tried_us; /* when the other transports were last probed in this outage, or 0 */
+    kith_time left_us;  /* time of the last failover, or 0 */
+    /* When to retry the preferred transports; KITH_NEVER if the best is in use. */
+    kith_time back_at_us;
     kith_time pause_us;
     uint64_t nonces[TRANSPORTS_NONCES];
-    uint32_t nonces_n; /* ever */
+    uint32_t nonces_n; /* total sent */
     bool moved;
     TREE_ENTRY(path) by_id;
 };
@@ -70,7 +70,7 @@ static struct path *get(struct transports *w, const struct ulid *id)
     return b;
 }
 
-/* ---- asking ---- */
+/* ---- probing ---- */
 
 static void ask(struct turn *t, struct path *b, const struct member *m, uint32_t way)
 {
@@ -88,7 +88,7 @@ static void ask(struct turn *t, struct path *b, const struct member *m, uint32_t
     buf_deinit(&payload);
 }
 
-/* By the ways from the first on, but not by the one in use. */
+/* Probes the first `count` transports, except the current one. */
 static void ask_others(struct turn *t, struct path *b, const struct member *m, uint32_t count)
 {
     for (uint32_t way = 0; way < count; way++) {
@@ -103,14 +103,15 @@ void transports_asked(struct transports *w, const struct turn *t, const struct u
     uint32_t count = m ? member_ways(m) : 0;
     if (count < 2)
         return;
-    if (m->state != MEMBER_STATE_ALIVE) { /* the next try is by the next way */
+    if (m->state != MEMBER_STATE_ALIVE) { /* rotate the transport for the next attempt */
         members_use_way(w->members, id, (m->way + 1) % count);
         return;
     }
     struct path *b = get(w, id);
     if (b->owed_us == 0)
         b->owed_us = t->now_us;
-    if (m->way > 0 && b->back_at_us == KITH_NEVER) /* it came back from the dead by this one */
+    /* A dead member came back on a fallback transport. */
+    if (m->way > 0 && b->back_at_us == KITH_NEVER)
         b->back_at_us = t->now_us + b->pause_us;
 }
 
@@ -126,7 +127,7 @@ void transports_link(struct transports *w, struct turn *t, const struct event_li
             continue;
         struct path *b = get(w, &m->id);
         if (b->tried_us != 0)
-            continue; /* being looked at already */
+            continue; /* already probing the other transports */
         b->tried_us = t->now_us;
         if (b->owed_us == 0)
             b->owed_us = t->now_us;
@@ -135,7 +136,7 @@ void transports_link(struct transports *w, struct turn *t, const struct event_li
     }
 }
 
-/* ---- answers ---- */
+/* ---- acks ---- */
 
 static bool is_own(const struct path *b, uint64_t nonce)
 {
@@ -149,7 +150,7 @@ static bool is_own(const struct path *b, uint64_t nonce)
 static void use(struct transports *w, struct turn *t, struct path *b, const struct member *m,
                 uint32_t way)
 {
-    if (way > m->way) { /* a way failed: once more, or after a long time */
+    if (way > m->way) { /* failover: double or reset the backoff */
         bool again = b->left_us != 0 && t->now_us - b->left_us < TRANSPORTS_FORGIVEN;
         b->pause_us =
             again ? kith_time_min(2 * b->pause_us, TRANSPORTS_PAUSE_MAX) : TRANSPORTS_PAUSE;
@@ -175,7 +176,7 @@ bool transports_answered(struct transports *w, struct turn *t, const struct inco
         return false;
     bool failed = b->tried_us != 0;
     if (way > m->way && !failed)
-        return is_own(b, ack->nonce); /* the way in use was only slow */
+        return is_own(b, ack->nonce); /* the current transport was only slow */
     if (way != m->way)
         use(w, t, b, m, way);
     b->owed_us = b->tried_us = 0;
@@ -205,7 +206,6 @@ static kith_time patience(bool wan)
     return wan ? TRANSPORTS_TIMEOUT_WAN : TRANSPORTS_TIMEOUT_LAN;
 }
 
-/* When something is to be done about it. */
 static kith_time due(const struct path *b, bool wan)
 {
     kith_time at_us = b->back_at_us;

@@ -1,14 +1,14 @@
 #ifndef KITH_GOSSIP_TRANSPORTS_H
 #define KITH_GOSSIP_TRANSPORTS_H
 /*
- * Chooses which of a member's addresses to use. A member row may list several transports ("ways": tcp, ws, ipc), the
- * preferred one first. The n-th addresses of all roles form one transport, which is rated by its probes.
+ * Chooses which of a member's addresses to use. A member row may list several transports (tcp, ws, ipc), the preferred
+ * one first. The n-th addresses of all roles form one transport, which is rated by its probes.
  *
- * If a probe on the current transport gets no response within WAYS_PATIENCE, or a connection closes, this peer probes
- * all other transports concurrently. The first that responds is then used for all roles. So a broken transport is
- * abandoned within two probe periods, before the suspicion of the member becomes final. The preferred transports are
- * then retried at a slow rate, and used again when they respond. Each time a transport fails again soon, the delay
- * doubles. A dead member is tried on one transport after another.
+ * If a probe on the current transport gets no response within TRANSPORTS_TIMEOUT_LAN (or _WAN), or a connection closes,
+ * this peer probes all other transports concurrently. The first that responds is then used for all roles. So a broken
+ * transport is abandoned within two probe periods, before the suspicion of the member becomes final. The preferred
+ * transports are then retried at a slow rate, and used again when they respond. Each time a transport fails again soon,
+ * the delay doubles. A dead member is tried on one transport after another.
  *
  * The current choice is stored with the member (members_use_way()), so that all senders use it.
  */
@@ -17,12 +17,12 @@
 
 #define TRANSPORTS_TIMEOUT_LAN (500 * KITH_MS)
 #define TRANSPORTS_TIMEOUT_WAN (2000 * KITH_MS)
-/* Between two tries of the more wanted ways: the first pause, and the longest. */
+/* Initial and max interval between retries of the preferred transports. */
 #define TRANSPORTS_PAUSE     (3 * KITH_SEC)
 #define TRANSPORTS_PAUSE_MAX (96 * KITH_SEC)
-/* A way that was left so long ago has not failed again "soon". */
+/* The backoff is reset if the last failover is at least this old. */
 #define TRANSPORTS_FORGIVEN (5 * KITH_MIN)
-/* Answers to this many of the latest probes by other ways are known as such. */
+/* How many of this module's latest probes are remembered per member, to match their acks. */
 #define TRANSPORTS_NONCES 16
 
 struct transports;
@@ -30,14 +30,15 @@ struct transports;
 struct transports *transports_new(struct members *members); /* borrowed */
 void transports_free(struct transports *w);
 
-/* A probe went to a member by the way in use. */
+/* Call when a probe was sent to a member on its current transport. */
 void transports_asked(struct transports *w, const struct turn *t, const struct ulid *id);
-/* A member answered a probe. True: one that was sent from here. */
+/* Call for each probe ack. Returns true if this module sent the probe. */
 bool transports_answered(struct transports *w, struct turn *t, const struct incoming *in,
                          const struct probe_ack *ack);
 void transports_link(struct transports *w, struct turn *t, const struct event_link *link);
 
-/* A member that is talked to by another way now; false: no more. To be asked after each of the above. */
+/* Pops a member whose transport has changed, or returns false if there is none. Call it after each of the functions
+ * above. */
 bool transports_take_moved(struct transports *w, struct ulid *ret);
 
 void transports_time(struct transports *w, struct turn *t, bool wan);

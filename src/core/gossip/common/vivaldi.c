@@ -1,9 +1,9 @@
 #include "core/gossip/common/vivaldi.h"
 
-#define ONE 65536 /* 1.0 of errors, weights and unit vectors */
-/* How much of the way to where a measurement wants it a place moves, and its error: a quarter. */
+#define ONE 65536 /* fixed-point 1.0 for errors, weights and unit vectors */
+/* Divisor of each update to the position and the error (Vivaldi's c_c = c_e = 1/4). */
 #define GAIN 4
-/* A factor below it, and products of a distance stay in 64 bits. */
+/* Components below this limit can be squared and summed in 64 bits. */
 #define SQUARE_MAX (UINT64_C(1) << 30)
 
 static int64_t bounded(int64_t v, int64_t low, int64_t high)
@@ -16,7 +16,7 @@ static uint64_t magnitude(int64_t v)
     return v < 0 ? 0 - (uint64_t)v : (uint64_t)v;
 }
 
-/* The largest whole number whose square is no more than v: bit by bit. */
+/* Integer square root, rounded down, computed bit by bit. */
 static uint64_t square_root(uint64_t v)
 {
     uint64_t root = 0, bit = UINT64_C(1) << 62;
@@ -33,7 +33,7 @@ static uint64_t square_root(uint64_t v)
     return root;
 }
 
-/* Of a vector; long ones lose their lowest bits, which are below a millionth of them. */
+/* Euclidean length. Long vectors lose their lowest bits, with a relative error below a millionth. */
 static int64_t length(const int64_t v[VIVALDI_AXES])
 {
     uint64_t largest = 0, sum = 0;
@@ -66,7 +66,7 @@ static bool in_bounds(const struct coord *c)
            magnitude(c->z) <= VIVALDI_AXIS_MAX && c->height <= VIVALDI_AXIS_MAX;
 }
 
-/* Any direction, for two that stand in one spot. */
+/* Picks a random direction for two coinciding positions, and returns its length. */
 static int64_t push_apart(int64_t way[VIVALDI_AXES], struct rng *rng)
 {
     for (int i = 0; i < VIVALDI_AXES; i++)
@@ -106,7 +106,7 @@ void vivaldi_update(struct vivaldi_self *self, const struct coord *there, kith_t
                            VIVALDI_HEIGHT_MIN * VIVALDI_FINE, edge);
 }
 
-/* To whole microseconds, the nearest. */
+/* Rounds to the nearest microsecond. */
 static int64_t coarse(int64_t fine)
 {
     return (fine + (fine < 0 ? -VIVALDI_FINE / 2 : VIVALDI_FINE / 2)) / VIVALDI_FINE;

@@ -21,36 +21,36 @@
 #include "lib/base/time.h"
 
 #define VIVALDI_AXES     3
-#define VIVALDI_FINE     256 /* parts of a microsecond: short ways move by less than one */
+#define VIVALDI_FINE     256 /* units per microsecond; on short paths, steps are below 1 us */
 #define VIVALDI_RTT_MAX  (10 * KITH_SEC)
 #define VIVALDI_AXIS_MAX (60 * KITH_SEC)
-/* Of a height, in microseconds. What leaves a host has to pass its own stack. */
+/* In microseconds. Every packet passes through at least the host's own network stack. */
 #define VIVALDI_HEIGHT_MIN 5
-/* Of an error, in thousandths. No place is so good that it moves no more. */
+/* Bounds of the error estimate, in thousandths. The minimum keeps a position from freezing. */
 #define VIVALDI_ERROR_MIN 10
 #define VIVALDI_ERROR_MAX 1500
 
-/* Its own place. */
+/* This peer's own position, at full precision. */
 struct vivaldi_self {
-    int64_t axes[VIVALDI_AXES]; /* COORD_FINEs of a microsecond, as is height */
+    int64_t axes[VIVALDI_AXES]; /* in 1/VIVALDI_FINE microseconds, as is `height` */
     int64_t height;
-    int64_t error; /* 1/65536 */
+    int64_t error; /* in 1/65536 */
 };
 
 void vivaldi_init(struct vivaldi_self *self);
 
-/* A round trip to a peer at `there` was measured. Places that coincide are pushed apart by `rng`. What is
- * no known place, or has a number out of bounds, is ignored. */
+/* Applies a round trip that was measured to a peer at `remote`. Coinciding positions are pushed apart in a random
+ * direction. Ignores a `remote` that is unknown or out of bounds. */
 void vivaldi_update(struct vivaldi_self *self, const struct coord *there, kith_time rtt_us,
                     struct rng *rng);
 
-/* As others are to hear of it. */
+/* Converts the position to its wire format. */
 struct coord vivaldi_told(const struct vivaldi_self *self);
 
 bool vivaldi_is_known(const struct coord *c);
-/* Round trip of peers at these places; 0: one of them is not known. */
+/* The estimated round trip between two positions; 0 if either is unknown or out of bounds. */
 uint64_t vivaldi_rtt_us(const struct coord *a, const struct coord *b);
-/* How far it is from one place to another, both of the same peer: its height counts as a way too. */
+/* How far a peer's position has moved, including the change in height. */
 uint64_t vivaldi_moved_us(const struct coord *before, const struct coord *now);
 
 #endif

@@ -7,25 +7,26 @@
 
 /* ---- probes and verdicts ---- */
 
-/* How long an answer may take at least, over a connection that stands (probe_state_timeout() adds to it). */
+/* Minimum probe timeout on an established connection. probe_state_timeout() adds to it. */
 #define PATIENCE_LAN (1000 * KITH_MS)
 #define PATIENCE_WAN (4000 * KITH_MS)
-/* So many first answers tell how long one takes, and one that takes so much longer is missed. */
+/* Once this many members have sent their first ack, the timeout for a first ack is capped at the minimum timeout
+ * plus FIRST_ACK_FACTOR times the slowest of them. */
 #define MET_ENOUGH 3
 #define MET_TIMES  4
-/* So often it is looked at whether enough agree. */
+/* Interval for rechecking the quorum while a member is suspected. */
 #define WEIGH_AGAIN (200 * KITH_MS)
 
-/* One answered for the first time. */
+/* Records the round trip of a member's first ack. */
 static void detect_met(struct detect *d, kith_time took_us)
 {
     d->met++;
     d->met_us = took_us > d->met_us ? took_us : d->met_us;
 }
 
-/* One that has never answered may be far, or wait for a lost packet of its connection's beginning. Where that took all
- * others so much less it would have answered by now. After a restart of all hosts those that are slower to start get
- * their time. */
+/* A member that has never responded gets a long timeout: it may be distant, or its handshake may have lost a packet.
+ * The timeout is shortened if all other first acks were much faster. Members known from a previous run are exempt,
+ * because some hosts start slowly after a cluster-wide restart. */
 static kith_time first_patience(const struct detect *d, const struct probe_state *w,
                                 kith_time floor_us)
 {
@@ -36,7 +37,8 @@ static kith_time first_patience(const struct detect *d, const struct probe_state
 }
 
 /*
- * How long an answer of it may take now. When others miss it as well, this peer's doubt is not the reason.
+ * The member's current probe timeout. If enough other observers suspect it too, the fault is not local, and the local
+ * health multiplier does not apply.
  */
 static kith_time detect_timeout(const struct detect *d, const struct probe_state *w,
                                 kith_time now_us)
@@ -50,7 +52,7 @@ static kith_time detect_timeout(const struct detect *d, const struct probe_state
     return patience_us + local_health_allowance(lag_us);
 }
 
-/* Sends one probe and keeps nothing of it but the count; p->nonce and the times are filled in. */
+/* Sends a probe without updating any probe_state. Fills in the nonce, target and send time of `p`. */
 static void detect_send_probe(struct detect *d, struct turn *t, const struct ulid *id,
                               enum addr_role role, struct probe *p)
 {
@@ -96,13 +98,13 @@ static void probe_by(struct detect *d, struct turn *t, struct probe_state *w, en
     detect_arm(d, w, t->now_us + detect_timeout(d, w, t->now_us) / 2);
 }
 
-/* Asks it; what is owed already stays due when it was. What is owed already stays due when it was. */
+/* Sends a probe. An outstanding probe keeps its deadline. */
 static void detect_probe(struct detect *d, struct turn *t, struct probe_state *w)
 {
     probe_by(d, t, w, ADDR_ROLE_PROBE);
 }
 
-/* Do enough agree by now? */
+/* Schedules a verdict if a quorum of observers agrees. */
 static void detect_consider(struct detect *d, struct turn *t, struct probe_state *w)
 {
     if (w->deciding || local_health_in_grace(&d->local_health, t->now_us))
@@ -114,7 +116,7 @@ static void detect_consider(struct detect *d, struct turn *t, struct probe_state
     set(d, w, TIMER_VERDICT, t->now_us + wait_us);
 }
 
-/* One more that is missed may be what others waited for: it observes them too. */
+/* A new suspect may be an observer of other suspects, which lowers their quorum. */
 static void consider_all(struct detect *d, struct turn *t)
 {
     for (struct probe_state *w = probe_state_first(&d->watches); w; w = probe_state_next(w)) {
@@ -137,7 +139,7 @@ static void suspect(struct detect *d, struct turn *t, struct probe_state *w)
     set(d, w, TIMER_WEIGH, t->now_us + WEIGH_AGAIN);
 }
 
-/* It answered, or is not to be missed any more. */
+/* Clears the suspicion and the outstanding probe. */
 static void detect_calm(struct detect *d, struct probe_state *w)
 {
     if (w->missed && d->suspects > 0)
@@ -146,8 +148,8 @@ static void detect_calm(struct detect *d, struct probe_state *w)
 }
 
 /*
- * Timers. Half of its time is over: a lost packet may hold up this connection for seconds, so the other socket is tried
- * before anything is said.
+ * First fires at half the timeout. A lost packet may block the probe connection for seconds, so the bulk socket is
+ * tried before the member is suspected.
  */
 static void detect_timed_out(struct detect *d, struct turn *t, struct probe_state *w)
 {
@@ -191,20 +193,20 @@ static void detect_verdict_due(struct detect *d, struct turn *t, struct probe_st
 
 /* ---- observed members and timers ---- */
 
-/* TCP repeats what is lost by itself, in order: another probe behind it would only wait for it. Still one
- * goes out now and then, for connections that broke without saying so. */
+/* Probe interval while a probe is outstanding. TCP retransmits in order, so a further probe would only queue behind
+ * a lost one. An occasional probe is still needed for connections that broke silently. */
 #define PROBE_AGAIN (3 * KITH_SEC)
-/* While the connection is closed: a process that lives has connected again and answered by then. */
+/* Timeout after a connection closes. A live process reconnects and responds within this time. */
 #define PATIENCE_DOWN_LAN (400 * KITH_MS)
 #define PATIENCE_DOWN_WAN (2000 * KITH_MS)
-/* So often what is missed is told again. */
+/* Interval for repeating a failure report. */
 #define TELL_AGAIN (3 * KITH_SEC)
-/* One that is no subject is watched for so long after another asked about it. */
+/* A member that is not a subject is probed for this long after another observer reports it. */
 #define ASKED_HOLDS (5 * KITH_SEC)
-/* A new subject is probed for the first time within this, not at the next tick: before a connection stands nobody could
- * tell soon that it died. Spread, since many are new to many when a cluster starts. */
+/* A new subject gets its first probe within this time instead of at the next tick, because fast detection needs an
+ * open connection. The delay is random, to spread the handshakes when a cluster starts. */
 #define MEET_WITHIN (300 * KITH_MS)
-/* What is owed for so long at a tick counts against its own local health. */
+/* A probe that is outstanding for this long at a tick counts against this peer's local health. */
 #define LATE       (500 * KITH_MS)
 #define TICK_EARLY (2 * KITH_MS)
 
@@ -236,7 +238,7 @@ void detect_enter(struct detect *d, struct turn *t)
     timers_add(&d->timers, (struct timer){.at_us = t->now_us + phase, .kind = TIMER_TICK});
 }
 
-/* What this timer was set for has been settled by other means: nobody has to be woken for it. */
+/* Whether the condition that the timer was set for no longer holds. */
 static bool is_settled(struct detect *d, const struct timer *timer)
 {
     const struct probe_state *w = probe_state_find(&d->watches, &timer->key);
@@ -249,7 +251,7 @@ static bool is_settled(struct detect *d, const struct timer *timer)
     return timer->kind == TIMER_VERDICT ? !w->deciding : !w->missed;
 }
 
-/* Ten time-outs a second are set, and nearly all of them are not needed. */
+/* Avoids needless wake-ups: about ten timeouts are set per second, and nearly all become obsolete. */
 static void detect_skip_settled(struct detect *d)
 {
     struct timer gone;
@@ -257,7 +259,7 @@ static void detect_skip_settled(struct detect *d)
         (void)timers_pop(&d->timers, KITH_NEVER, &gone);
 }
 
-/* Who else observes it. */
+/* Updates the list of the member's other observers. */
 static void detect_seat(struct detect *d, struct probe_state *w, kith_time now_us)
 {
     struct ulid observers[RINGS_OBSERVERS];
@@ -275,7 +277,7 @@ void detect_wake(struct detect *d, struct turn *t)
         if (w->told_us > 0)
             failure_quorum_tell(&d->failure_quorum, t, w, false);
         detect_calm(d, w);
-        w->heard_us = t->now_us; /* until it had time to be */
+        w->heard_us = t->now_us; /* do not count the pause as the member's silence */
         if (owed)
             detect_probe(d, t, w);
     }
@@ -348,14 +350,14 @@ void detect_link(struct detect *d, struct turn *t, const struct event_link *link
         }
         if (link->up || !w->subject || w->missed || w->recalled)
             continue;
-        detect_probe(d, t, w); /* what was under way may be lost */
+        detect_probe(d, t, w); /* a probe in flight may be lost */
         kith_time due_us =
             t->now_us + local_health_stretch(&d->local_health, patience_us) + d->core->allowance_us;
         detect_arm(d, w, kith_time_min(due_us, w->owed_us + detect_timeout(d, w, t->now_us)));
     }
 }
 
-/* Those that share a subject with this peer: their silence counts. */
+/* Tracks the subject's other observers, because their silence affects the quorum. */
 static void refresh_neighbours(struct detect *d, const struct probe_state *subject,
                                kith_time now_us)
 {
@@ -369,7 +371,8 @@ static void refresh_neighbours(struct detect *d, const struct probe_state *subje
     }
 }
 
-/* A subject of the dead: where several died together it may be the next, and nobody else may be left to see it. */
+/* Immediately probes a subject inherited from a dead member. If several hosts failed together, it may be dead too,
+ * with no other observer left. */
 static void take_over(struct detect *d, struct turn *t, const struct ulid *id)
 {
     struct probe_state *w = probe_state_find(&d->watches, id);
@@ -399,7 +402,7 @@ static void meet(struct detect *d, struct turn *t)
     }
 }
 
-/* The rings changed: whom to observe, and who else does. */
+/* Recomputes the subjects and their observers after the ring has changed. */
 static void refresh(struct detect *d, struct turn *t)
 {
     struct ulid subjects[RINGS_SUBJECTS];
@@ -429,7 +432,8 @@ static void refresh(struct detect *d, struct turn *t)
     d->closed = false;
 }
 
-/* It is told that it is considered dead: if it lives it rises above that. */
+/* Occasionally probes a random dead member, with the `dead` flag set. If it is alive, it refutes the verdict with a
+ * higher incarnation. */
 static void try_dead(struct detect *d, struct turn *t)
 {
     if (rng_below(t->rng, DETECT_DEAD_ONE_IN) != 0)
@@ -446,7 +450,6 @@ static void try_dead(struct detect *d, struct turn *t)
     d->tried_nonce = p.nonce;
 }
 
-/* One watched member's part of a tick. */
 static void look_at(struct detect *d, struct turn *t, struct probe_state *w)
 {
     if (w->missed && t->now_us - w->told_us >= TELL_AGAIN)
@@ -559,14 +562,14 @@ bool detect_is_alone(const struct detect *d)
 
 /* ---- received frames ---- */
 
-/* An answer so much later than it may be (half of the shortest round trip for jitter left out) was lost on
- * the way, or its probe was: TCP repeats after 200 ms. */
+/* An ack that takes this much longer than 1.5 times the base round trip (to allow for jitter) indicates a lost
+ * packet. TCP retransmits after 200 ms. */
 #define DELAY_OF_LOSS (150 * KITH_MS)
-/* A round trip beyond this is a clock's or a peer's fault. */
+/* A longer round trip indicates a faulty clock or peer. */
 #define ROUND_TRIP_MAX KITH_MIN
 
-/* Two who agreed with themselves and each other's silence since the last answer, and yet differ, miss
- * something of each other. Where rows are under way digests differ too, but not twice the same. */
+/* Starts anti-entropy if the digests differ and neither has changed since the previous ack. Rows in flight also
+ * cause a mismatch, but not the same one twice. */
 static void compare_digests(struct detect *d, struct turn *t, struct probe_state *w, uint64_t there)
 {
     uint64_t here = state_digest(t->state);
@@ -587,14 +590,14 @@ static void name_reuse(struct detect *d, struct turn *t, const struct incoming *
                        "answers as %s at the address of %s: the address was reused", is.s, was.s);
 }
 
-/* Another answers where this member should be, or was until it died. */
+/* Logs if a different node responds at the address of a probed member, live or dead. */
 static void mistaken(struct detect *d, struct turn *t, const struct incoming *in, uint64_t nonce)
 {
     for (struct probe_state *w = probe_state_first(&d->watches); w; w = probe_state_next(w)) {
         if (probe_state_nonce_is_recent(w, nonce))
             name_reuse(d, t, in, &w->id);
     }
-    /* The probe that tells a member of its death has no nonce. */
+    /* The probe that notifies a member of its death has no nonce. */
     if (nonce != 0 && nonce == d->tried_nonce && !ulid_equal(&d->tried, &in->who.id))
         name_reuse(d, t, in, &d->tried);
 }
@@ -640,8 +643,8 @@ static void answered(struct detect *d, struct turn *t, const struct incoming *in
     compare_digests(d, t, w, ack.digest);
 }
 
-/* Another observer tells what it misses. One who does not observe it, as the rings are seen from here,
- * looks too: views differ for a moment. */
+/* Applies another observer's failure report. This peer probes the member even if it is not one of its subjects,
+ * because views of the ring can briefly differ. */
 static void take_report(struct detect *d, struct turn *t, const struct incoming *in,
                         const struct miss *m)
 {
@@ -720,7 +723,7 @@ void detect_tell_some(struct detect *d, struct turn *t, enum wire_kind kind, str
     struct probe_state *w;
     for (w = probe_state_first(&d->watches); w; w = probe_state_next(w))
         left += stands(w);
-    /* Each with the chance that makes just `some` of them (Knuth's selection sampling). */
+    /* Selects exactly `count` peers, or all if there are fewer (Knuth's selection sampling). */
     for (w = probe_state_first(&d->watches); w && some > 0; w = probe_state_next(w)) {
         if (!stands(w))
             continue;

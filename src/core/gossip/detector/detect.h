@@ -20,7 +20,7 @@
 #include "core/gossip/common/core.h"
 
 #define DETECT_PERIOD KITH_SEC
-/* Chance of trying a dead member in a tick: 1 in this. */
+/* Each tick probes a dead member with a probability of 1/N. */
 #define DETECT_DEAD_ONE_IN 2
 
 struct detect;
@@ -28,21 +28,21 @@ struct detect;
 struct detect *detect_new(struct core *core);
 void detect_free(struct detect *d);
 
-void detect_enter(struct detect *d, struct turn *t); /* in the cluster: the first tick is set */
-/* A member's row or state changed, or this peer's own. */
+void detect_enter(struct detect *d, struct turn *t); /* on joining; schedules the first tick */
+/* Call when the row or state of any member changes, including this peer. */
 void detect_member(struct detect *d, struct turn *t, const struct ulid *id);
 void detect_link(struct detect *d, struct turn *t, const struct event_link *link);
 
-/* At the start of each step: was there a pause? */
+/* Call at the start of each step. Detects a pause of this process. */
 void detect_wake(struct detect *d, struct turn *t);
 void detect_sample(struct detect *d, const struct event_sample *sample);
-/* An authentic frame of another member, before anything is made of what is in it. `route`: where a probe
- * came from; 0: any other frame. */
+/* Call for each authenticated frame from another member, before processing its payload. `route` is the reply route
+ * of a probe, and 0 for other frames. */
 void detect_heard(struct detect *d, struct turn *t, const struct ulid *from, uint64_t route);
-bool detect_receive(struct detect *d, struct turn *t,
-                    const struct incoming *in); /* probe_ack, miss */
+/* Handles `probe_ack` and `miss`. */
+bool detect_receive(struct detect *d, struct turn *t, const struct incoming *in);
 
-/* To some, drawn at random, of those with whom a connection for probes stands; who is missed is left out. */
+/* Sends to up to `count` random peers that have a probe connection and are not suspected. */
 void detect_tell_some(struct detect *d, struct turn *t, enum wire_kind kind, struct bytes payload,
                       size_t some);
 
@@ -50,8 +50,8 @@ void detect_time(struct detect *d, struct turn *t);
 kith_time detect_deadline(const struct detect *d);
 
 bool detect_suspects(const struct detect *d, const struct ulid *id);
-uint64_t detect_rtt_us(const struct detect *d, const struct ulid *id); /* 0: not measured */
+uint64_t detect_rtt_us(const struct detect *d, const struct ulid *id); /* 0 if not measured */
 kith_time detect_overload(const struct detect *d);                     /* local_health_overload() */
-bool detect_is_alone(const struct detect *d); /* hears nobody, and considers others dead */
+bool detect_is_alone(const struct detect *d); /* see failure_quorum_is_isolated() */
 
 #endif

@@ -6,7 +6,7 @@
 #include "core/gossip/detector/local_health.h"
 #include "lib/base/timers.h"
 
-/* When this many other observers miss the member too, local health no longer stretches its time-out. */
+/* When this many other observers suspect the member too, local health no longer extends its timeout. */
 #define DETECT_CONFIRMED 3
 
 enum detect_timer { TIMER_TICK, TIMER_MEET, TIMER_PROBE, TIMER_WEIGH, TIMER_VERDICT };
@@ -19,23 +19,23 @@ struct detect {
     struct local_health local_health;
     struct timers timers;
     uint64_t nonce;
-    struct ulid tried; /* the dead one that was tried last, with this nonce */
+    struct ulid tried; /* the dead member that was probed last */
     uint64_t tried_nonce;
     uint32_t generation;
     bool entered;
-    bool stale;       /* the rings changed: who is a subject is to be found again */
-    bool closed;      /* and somebody was taken out of them */
-    bool meets;       /* TIMER_MEET is set */
-    bool begun;       /* subjects were found once */
-    unsigned met;     /* so many have answered for the first time, */
-    kith_time met_us; /* the slowest so long after it was asked: with a connection to make */
+    bool stale;       /* the ring has changed, so the subjects must be recomputed */
+    bool closed;      /* that change removed a member */
+    bool meets;       /* TIMER_FIRST_PROBE is set */
+    bool begun;       /* subjects have been assigned at least once */
+    unsigned met;     /* number of members that have sent a first ack */
+    kith_time met_us; /* the slowest first ack, including connection setup */
     size_t suspects;
 };
 
-/* Its time-out is at `due_us` from now on. */
+/* Sets the member's probe timer to `due_us`, replacing any earlier timer. */
 void detect_arm(struct detect *d, struct probe_state *w, kith_time due_us);
-/* Others miss it as well as this peer does: a time-out that was stretched for this one's local health is not any more,
- * also where they are well again since. */
+/* Re-arms the probe timer without the local health multiplier, once other observers confirm the failure. The timer
+ * stays in place even if they later retract. */
 void detect_hasten(struct detect *d, struct turn *t, struct probe_state *w);
 
 #endif

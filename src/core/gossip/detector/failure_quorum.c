@@ -1,27 +1,27 @@
 #include "core/gossip/detector/failure_quorum.h"
 
-/* What another said holds for so long; it says it again every three seconds while it stands. */
+/* Observers repeat a failure report every 3 s, so this survives one lost repeat. */
 #define SAID_HOLDS (7 * KITH_SEC)
-/* What an observer said that another passes on: a lost packet delays it on one of two ways then. It counts for as
- * long as its own word may be under way, and is passed on only while it is fresh, so that what was taken back
- * meanwhile does not last. */
+/* Observers relay each other's reports, so a lost packet delays only one of two paths. Only fresh reports are
+ * relayed, so a retracted report does not linger. A relayed report counts only for as long as the direct report may
+ * be in flight. */
 #define HEARSAY_FRESH (2 * KITH_SEC)
 #define HEARSAY_HOLDS (1500 * KITH_MS)
-/* One that observes this peer, and so probes it every second, is silent when it was not heard for a
- * period and the time that an answer may take. */
+/* An observer of this peer probes it every second. It counts as silent after one period plus the time that a frame
+ * may take. */
 #define SILENT_LAN (2500 * KITH_MS)
 #define SILENT_WAN (8 * KITH_SEC)
-/* A new observer has a connection to make first, and waits longer for its first answer (probe_state_timeout()). Where
- * many join at once nearly all are new: then they count after all. */
+/* A new observer is excluded for this long, because it must connect first and has a longer first timeout
+ * (probe_state_timeout()). At most YOUNG_MAX are excluded, since nearly all are new when many hosts join together. */
 #define YOUNG_LAN (4 * KITH_SEC)
 #define YOUNG_WAN (16 * KITH_SEC)
 #define YOUNG_MAX 3
-/* Nobody at all is heard; four times as long after each time that this was a mistake, so that one who hears a
- * word now and then does not call all others dead and alive in turns. */
+/* A peer considers itself isolated after this long without any frame. The time quadruples after each withdrawal, so
+ * that a peer with intermittent contact does not keep declaring all others dead and alive again. */
 #define DEAF_AFTER (3 * KITH_SEC)
 #define DEAF_MAX   3
-/* Each waits so much longer than the one before it to write the verdict. Two verdicts of one death are two rows
- * for everybody, but the second is in no hurry (overlay.c); where packets are lost, waiting costs more. */
+/* Delay between successive observers' attempts to write the verdict. It is short: a duplicate verdict costs only a
+ * low-priority row (relay.c), and under packet loss waiting costs more. */
 #define TURN_LAN (10 * KITH_MS)
 #define TURN_WAN (150 * KITH_MS)
 
@@ -57,7 +57,7 @@ void failure_quorum_send(const struct failure_quorum *j, struct turn *t,
     }
 }
 
-/* One that is not watched, or never asked, has no connection yet. */
+/* Opens a connection if the recipient is not a subject and has never probed this peer. */
 static void send_miss(struct failure_quorum *j, struct turn *t, const struct ulid *to,
                       struct bytes payload)
 {
@@ -96,7 +96,8 @@ void failure_quorum_tell(struct failure_quorum *j, struct turn *t, struct probe_
     buf_deinit(&payload);
 }
 
-/* What it said itself lately counts more than what another heard of it. seat NULL: no observer, as seen from here. */
+/* An observer's recent direct report overrides a relayed one. `observer` is NULL if the local ring does not list
+ * that peer as an observer. */
 static void note_hearsay(struct seat *seat, kith_time now_us)
 {
     if (!seat || (seat->says != SAYS_NOTHING && now_us - seat->said_us < HEARSAY_FRESH) ||
@@ -123,8 +124,7 @@ void failure_quorum_note(struct failure_quorum *j, struct turn *t, const struct 
         note_hearsay(probe_state_seat_of(w, &m->others[i]), t->now_us);
 }
 
-/* Those that cannot know: they are silent, or took the place of one that died so lately that they have not probed
- * long enough. */
+/* Counts the observers that cannot vote: they are silent, or are too new to have probed long enough. */
 static size_t count_out(const struct failure_quorum *j, const struct probe_state *w,
                         kith_time now_us)
 {
@@ -151,10 +151,10 @@ size_t failure_quorum_doubts(const struct probe_state *w, kith_time now_us)
 
 static size_t count_agree(const struct probe_state *w, kith_time now_us)
 {
-    return 1 + failure_quorum_doubts(w, now_us); /* this peer too */
+    return 1 + failure_quorum_doubts(w, now_us); /* including this peer */
 }
 
-/* Nobody at all is heard: this peer alone decides, and for itself. */
+/* Whether no frames arrive at all. This peer then decides alone, and keeps its verdicts local. */
 static bool deaf(const struct failure_quorum *j, const struct turn *t)
 {
     return t->now_us - j->core->heard_us >=
@@ -174,7 +174,7 @@ static bool enough(const struct failure_quorum *j, const struct turn *t,
     return agree >= failure_quorum_quorum(observers, observers - out);
 }
 
-/* How many of those that agree stand before this peer in the order of the rings. */
+/* One stagger interval for each agreeing observer that precedes this peer on the ring. */
 static kith_time turns_before(const struct failure_quorum *j, const struct probe_state *w,
                               kith_time now_us)
 {

@@ -3,30 +3,29 @@
 /*
  * How the observers of a member agree that it is dead.
  *
- * Each observer notifies the others, on existing connections, when it starts and stops missing the member. It includes
- * the observers that recently reported the same, so that a lost packet delays only one of two paths. Of O observers, H
- * = 0.7 O rounded up must agree, and all of them if there are FAILURE_QUORUM_ALL or fewer (2 of 2, 5 of 5, 6 of 8, 7 of
- * 10): under packet loss, two or three are waiting for a packet at any time.
+ * Each observer sends the others a failure report, on existing connections, when it starts or stops suspecting the
+ * member. A report lists the observers that recently reported the same, so that a lost packet delays only one of two
+ * paths. The quorum is 70 % of the observers, rounded up, but at least FAILURE_QUORUM_ALL, or all if there are fewer (2
+ * of 2, 5 of 5, 6 of 8, 7 of 10): under packet loss, two or three are waiting for a packet at any time.
  *
- * O counts only the observers that are not silent. Otherwise a host whose observers died or were partitioned with it
- * would never be detected. An observer that replaces a dead one is also excluded for its first seconds. If there were
- * more than FAILURE_QUORUM_ALL, and at most FAILURE_QUORUM_LEFT remain, all of them must agree; if more remain, 0.7 of
- * them but at least that many (5 of 6 and of 7). The reason is that any of the remaining ones may be waiting for a lost
- * packet, while the rest are silent too. One observer is never enough while any other peer is reachable. The first of
- * the agreeing observers then writes one verdict row, and the others wait briefly for it.
+ * Silent observers are excluded. Otherwise a host whose observers died or were partitioned with it would never be
+ * detected. An observer that replaces a dead one is also excluded for its first seconds. If some of more than
+ * FAILURE_QUORUM_ALL observers are excluded, the minimum drops to FAILURE_QUORUM_LEFT (5 of 6, 5 of 7), because any
+ * remaining observer may be waiting for a lost packet. One observer is never enough while any other peer is reachable.
+ * The first of the agreeing observers writes one verdict row, and the others wait briefly for it.
  *
- * A peer that receives nothing at all may be the one that is isolated. Its verdicts stay local: the overlay publishes
- * nothing meanwhile, and when frames arrive again the peer first withdraws them.
+ * A peer that receives nothing at all may itself be isolated. Its verdicts stay local: the overlay publishes nothing
+ * meanwhile, and when frames arrive again the peer first withdraws them.
  */
 #include "core/gossip/common/core.h"
 #include "core/gossip/detector/probe_state.h"
 
-/* Deaths of which this peer is the only witness, kept to withdraw them. */
+/* Max verdicts that this peer decides alone, and remembers in order to withdraw them. */
 #define FAILURE_QUORUM_PRIVATE_MAX 256
-/* So many or fewer have to agree all: four of five called live members dead where packets are lost. */
+/* Up to this many observers must be unanimous. Under packet loss, four of five gives false positives. */
 #define FAILURE_QUORUM_ALL 6
-/* The same of more than FAILURE_QUORUM_ALL of which some are left out: with 30 % loss two in a hundred observers miss a
- * live member at any time, so five at once hardly ever do. */
+/* Replaces FAILURE_QUORUM_ALL when some of a larger set of observers are excluded. With 30 % loss, 2 % of the
+ * observers suspect a live member at any time, so five hardly ever do so together. */
 #define FAILURE_QUORUM_LEFT 5
 
 struct failure_quorum {
@@ -38,32 +37,34 @@ struct failure_quorum {
         uint64_t incarnation;
     } alone[FAILURE_QUORUM_PRIVATE_MAX];
     uint32_t alone_n;
-    unsigned mistaken; /* how often it withdrew; until its local health were well for a minute */
+    unsigned mistaken; /* recent withdrawals; reset after a minute of good local health */
 };
 
-/* H where `left` of a member's observers can know; all of them, or fewer. */
+/* The quorum when `left` of a member's `observers` are not excluded. */
 size_t failure_quorum_quorum(size_t observers, size_t left);
 
-/* To one that is watched, on a connection that stands: its own to a subject, the other's one to this peer. */
+/* Sends to a watched member on an existing probe connection: outbound for a subject, otherwise inbound. */
 void failure_quorum_send(const struct failure_quorum *j, struct turn *t,
                          const struct probe_state *w, enum wire_kind kind, struct bytes payload);
-/* Tells the other observers that it is missed, or no longer. */
+/* Reports to the other observers that the member is suspected, or no longer is. */
 void failure_quorum_tell(struct failure_quorum *j, struct turn *t, struct probe_state *w,
                          bool missing);
-/* Another observer told: keeps it. */
+/* Records another observer's report. */
 void failure_quorum_note(struct failure_quorum *j, struct turn *t, const struct incoming *in,
                          const struct miss *m, struct probe_state *w);
-/* How many others say that they miss it. */
+/* The number of other observers that currently suspect the member. */
 size_t failure_quorum_doubts(const struct probe_state *w, kith_time now_us);
-/* Enough agree: how long this one waits for another to write the verdict, else -1. */
+/* Returns -1 if there is no quorum. Otherwise returns how long this peer should wait for another observer to write
+ * the verdict. */
 kith_time failure_quorum_weigh(const struct failure_quorum *j, const struct turn *t,
                                const struct probe_state *w);
-/* Writes it. */
+/* Writes the verdict that the member is dead. */
 void failure_quorum_rule(struct failure_quorum *j, struct turn *t, const struct probe_state *w);
 
-/* Somebody is heard: withdraws what was decided alone, unless the dead one's connection had closed. */
+/* Call when a frame arrives after isolation. Withdraws the verdicts that this peer decided alone, except for members
+ * whose connection had closed. */
 void failure_quorum_hears(struct failure_quorum *j, struct turn *t);
-bool failure_quorum_is_alone(
-    const struct failure_quorum *j); /* holds verdicts that nobody else saw */
+/* Whether this peer holds verdicts that it decided alone and has yet to withdraw. */
+bool failure_quorum_is_alone(const struct failure_quorum *j);
 
 #endif

@@ -7,7 +7,7 @@ bool local_health_wake(struct local_health *s, kith_time now_us, kith_time due_u
     /* A pause restarts all timeouts. If the usual delays of an overloaded peer counted, none would ever expire. */
     kith_time pause_us = LOCAL_HEALTH_PAUSE + local_health_probe_gap(s);
 
-    /* The frames of the backlog may come before the late deadline: one pause is told once. */
+    /* Backlogged frames may be handled before the overdue timer. Report each pause only once. */
     if (local_health_in_grace(s, now_us) || due_us > now_us - pause_us)
         return false;
     s->grace_until_us = now_us + LOCAL_HEALTH_GRACE;
@@ -21,7 +21,7 @@ bool local_health_in_grace(const struct local_health *s, kith_time now_us)
 
 void local_health_round(struct local_health *s, size_t probed, size_t missed)
 {
-    /* Of one or two nothing can be learnt about oneself. */
+    /* One or two subjects are too few to infer a local fault. */
     bool most = probed > 2 && 2 * missed > probed;
     if (most && s->doubt < LOCAL_HEALTH_DOUBT_MAX)
         s->doubt++;
@@ -31,7 +31,7 @@ void local_health_round(struct local_health *s, size_t probed, size_t missed)
 
 void local_health_late(struct local_health *s, kith_time late_us)
 {
-    /* One late round is a pause. It takes two in a row to show a shortage. */
+    /* One late round is a pause. It takes two in a row to indicate a CPU shortage. */
     kith_time both_us = kith_time_min(kith_time_min(late_us, s->late_us), LOCAL_HEALTH_PAUSE);
     kith_time faded_us = s->lag_us - s->lag_us / 8;
 

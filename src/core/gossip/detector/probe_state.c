@@ -2,7 +2,7 @@
 
 #include "lib/base/mem.h"
 
-/* A longer round trip than the base raises it by one part in this. */
+/* A round trip above the base raises the base by 1/N of the difference. */
 #define BASE_FADES 64
 
 static int compare_id(const struct probe_state *a, const struct probe_state *b)
@@ -95,7 +95,7 @@ void probe_state_seat(struct probe_state *w, const struct ulid *observers, size_
 
 void probe_state_round_trip(struct probe_state *w, kith_time rtt_us, bool standing)
 {
-    /* The least that was seen, which fades: half of the answers come undelayed even under 30 % loss. */
+    /* A slowly rising minimum. Even under 30 % loss, half of the acks arrive without delay. */
     if (w->base_us == 0 || rtt_us < w->base_us)
         w->base_us = rtt_us;
     else

@@ -11,75 +11,76 @@
 #include "core/gossip/detector/rings.h"
 #include "lib/base/tree.h"
 
-/* Answers to this many of the latest probes count, however late they are. */
+/* Acks to this many of the latest probes are accepted, however late they are. */
 #define PROBE_STATE_NONCES 16
 
 enum says { SAYS_NOTHING, SAYS_MISSING, SAYS_FINE };
 
-/* One observer of the watched, and what it said last. */
+/* Another observer of the watched member, and its latest report. */
 struct seat {
     struct ulid id;
     enum says says;
     kith_time said_us;
-    bool hearsay;       /* another observer told that it said so */
-    kith_time since_us; /* it took another's place then; 0: it was among the first */
+    bool hearsay;       /* the report came through a third observer */
+    kith_time since_us; /* when it became an observer; 0 if it was in the initial set */
 };
 
 struct probe_state {
     struct ulid id;
     TREE_ENTRY(probe_state)
-    by_id; /* beside the id, and what each frame needs beside both: one look at memory */
-    kith_time heard_us;   /* any frame of it at all */
-    uint64_t route;       /* where its latest probe came from; 0: it never probed */
+    by_id;                /* Next to the id and the per-frame fields, for cache locality. */
+    kith_time heard_us;   /* time of the member's last frame of any kind */
+    uint64_t route;       /* reply route of its latest probe; 0 if it never sent one */
     bool subject;         /* this peer is one of its observers */
-    bool neighbour;       /* it observes a subject of this peer too */
-    bool down;            /* its connection closed and has not opened again */
-    kith_time up_us;      /* since when its connection for probes stands; 0: not told */
-    bool recalled;        /* known from a former run, and not heard of since */
-    uint64_t incarnation; /* that all below is about */
-    kith_time owed_us;    /* when the oldest unanswered probe went out; 0: none is */
-    kith_time probed_us;  /* when the latest went out */
-    bool missed;          /* owed for longer than patience: suspected */
-    uint64_t nonces[PROBE_STATE_NONCES]; /* of the latest probes */
-    uint32_t probes;     /* sent in all; the latest is nonces[(probes - 1) % PROBE_STATE_NONCES] */
-    uint32_t generation; /* of its time-out */
-    kith_time asked_us;  /* when another observer last asked about it; 0 */
-    kith_time told_us;   /* when the other observers were last told that it is missed; 0 */
-    bool deciding;       /* enough agree; a verdict is written unless another's comes first */
-    kith_time srtt_us, rttvar_us; /* 0: not measured yet */
-    kith_time base_us;            /* the round trip without losses and queues; 0: not measured */
-    kith_time lag_us;             /* of its CPUs, as at its last answer (local_health.h) */
-    uint64_t digest_there, digest_here; /* as at its last answer */
+    bool neighbour;       /* it also observes one of this peer's subjects */
+    bool down;            /* the probe connection has closed and not reopened */
+    kith_time up_us;      /* when the probe connection opened; 0 if unknown */
+    bool recalled;        /* known from a previous run, with no contact since */
+    uint64_t incarnation; /* the fields below refer to this incarnation */
+    kith_time owed_us;    /* send time of the oldest outstanding probe, or 0 */
+    kith_time probed_us;  /* send time of the latest probe */
+    bool missed;          /* a probe has timed out */
+    uint64_t nonces[PROBE_STATE_NONCES]; /* ring buffer */
+    uint32_t probes;     /* total sent; the latest is nonces[(probes - 1) % PROBE_STATE_NONCES] */
+    uint32_t generation; /* identifies the current probe timer */
+    kith_time asked_us;  /* last failure report received while it is not a subject, or 0 */
+    kith_time told_us;   /* when this peer last sent a failure report, or 0 */
+    bool deciding;       /* quorum reached; the verdict timer is running */
+    kith_time srtt_us, rttvar_us; /* 0 if not measured */
+    kith_time base_us;            /* round trip without loss and queueing; 0 if not measured */
+    kith_time lag_us;             /* CPU lag in its last ack (local_health.h) */
+    uint64_t digest_there, digest_here; /* state digests at its last ack */
     struct seat seats[RINGS_OBSERVERS]; /* its other observers */
     size_t seats_n;
 };
 
 TREE_HEAD(probe_state_tree, probe_state);
 
-struct probe_state *probe_state_find(struct probe_state_tree *tree,
-                                     const struct ulid *id); /* NULL */
-struct probe_state *probe_state_get(struct probe_state_tree *tree,
-                                    const struct ulid *id); /* made if need be */
+/* NULL if absent. */
+struct probe_state *probe_state_find(struct probe_state_tree *tree, const struct ulid *id);
+/* Creates it if absent. */
+struct probe_state *probe_state_get(struct probe_state_tree *tree, const struct ulid *id);
 struct probe_state *probe_state_first(struct probe_state_tree *tree);
 struct probe_state *probe_state_next(struct probe_state *w);
 void probe_state_drop(struct probe_state_tree *tree, struct probe_state *w);
 void probe_state_clear(struct probe_state_tree *tree);
 
-/* It answered: nothing is owed. */
+/* Clears the outstanding probe and any suspicion. */
 void probe_state_calm(struct probe_state *w);
-/* Forgets what others said: that was about another incarnation. */
+/* Discards the other observers' reports, after the incarnation has changed. */
 void probe_state_hush(struct probe_state *w);
-/* The seats are taken by these observers; what those said that were seated already is kept. */
+/* Replaces the list of observers, omitting `self`. Observers that remain keep their reports. */
 void probe_state_seat(struct probe_state *w, const struct ulid *observers, size_t n,
                       const struct ulid *self, kith_time now_us);
-struct seat *probe_state_seat_of(struct probe_state *w, const struct ulid *observer); /* NULL */
+/* NULL if absent. */
+struct seat *probe_state_seat_of(struct probe_state *w, const struct ulid *observer);
 
-/* `standing`: over a connection that stood when the probe went out. Else making it is a part, which is nothing to
- * show. */
+/* Records a round trip. `established`: the connection was open when the probe was sent. Other samples include
+ * connection setup, and are excluded from the smoothed value. */
 void probe_state_round_trip(struct probe_state *w, kith_time rtt_us, bool standing);
-/* How long an answer may take before its sender is suspected: the floor and four round trips, which is
- * the first two retransmissions of TCP each way. Beyond twice the floor it grows by two for each round
- * trip only. What was never measured may have a connection to make first, and be far. */
+/* The timeout before a member is suspected: the floor plus four round trips, which covers two TCP retransmissions in
+ * each direction. It is capped at twice the floor, but is at least the floor plus two round trips. An unmeasured
+ * member may be distant and need a connection, so it gets PROBE_STATE_TIMEOUT_FIRST times the floor. */
 #define PROBE_STATE_TIMEOUT_FIRST 3
 kith_time probe_state_timeout(const struct probe_state *w, kith_time floor_us);
 bool probe_state_nonce_is_recent(const struct probe_state *w, uint64_t nonce);

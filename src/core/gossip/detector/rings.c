@@ -14,7 +14,7 @@
 struct rings {
     const struct ulid **ring;
     size_t count, cap;
-    const struct ulid **fresh; /* of FRESH_MAX, not on the ring yet. NULL: there are none */
+    const struct ulid **fresh; /* up to PENDING_MAX members not yet on the ring; NULL if none */
     size_t fresh_n;
 };
 
@@ -58,7 +58,7 @@ static bool before(const struct ulid *a, const struct ulid *b, uint64_t hash_b)
     return hash_a != hash_b ? hash_a < hash_b : ulid_compare(a, b) < 0;
 }
 
-/* Where the id is among n, or would be put. */
+/* Binary search: returns the index of `id`, or its insertion point. */
 static size_t find(const struct ulid *const *ids, size_t n, const struct ulid *id)
 {
     uint64_t hash = hash_of(id);
@@ -82,7 +82,7 @@ static bool has(const struct ulid *const *ids, size_t n, const struct ulid *id)
     return i < n && ulid_equal(ids[i], id);
 }
 
-/* Moves the new members onto the ring, from the last one on, so that each old one moves once. */
+/* Merges the pending members into the ring, back to front, so that each existing entry moves once. */
 static void settle(struct rings *r)
 {
     size_t need = r->count + r->fresh_n, old_n = r->count;

@@ -12,13 +12,13 @@
  */
 #include "lib/base/ulid.h"
 
-/* K, at most. With the agreement of 7 in 10: six agree late where packets are lost, fourteen cost a quarter more
- * traffic. */
+/* Max observers per member (Rapid's K). With a 70 % quorum, six are slow to agree under packet loss, and fourteen
+ * cost 25 % more traffic. */
 #define RINGS_OBSERVERS 10
-/* K, at least: fewer agree on wrong deaths where packets are lost. */
+/* Min observers per member. Fewer cause false positives under packet loss. */
 #define RINGS_OBSERVERS_LEAST 5
-/* In between there is one for each so many members: K changes by one when the cluster grows or shrinks by that,
- * which gives or takes each member one observer. */
+/* Between these limits, there is one observer per this many members. So a change of the cluster size adds or removes
+ * one observer at a time. */
 #define RINGS_PER_OBSERVER 8
 
 struct rings;
@@ -26,14 +26,14 @@ struct rings;
 struct rings *rings_new(void);
 void rings_free(struct rings *r);
 
-/* K for so many members; fewer observe each where there are no more others. */
+/* The desired number of observers for this cluster size. It may exceed the number of other members. */
 size_t rings_wanted(size_t members);
 
-/* Takes a member in or out; doing so twice changes nothing. True: it did. `id` is borrowed while the member is in. */
+/* Adds or removes a member, and returns whether the ring changed. `id` is borrowed while the member is on the ring. */
 bool rings_set(struct rings *r, const struct ulid *id, bool in);
 
-/* The observers of a member, whether or not it is on the rings itself; itself never among them. In the
- * order of the rings. Returns how many: min(rings_wanted(), others on the rings). */
+/* Lists a member's observers in ring order. The member need not be on the ring, and never observes itself. Returns
+ * the count: min(rings_wanted(), other members on the ring). */
 size_t rings_observers(struct rings *r, const struct ulid *id, struct ulid ret[RINGS_OBSERVERS]);
 
 /* The ring is divided into equal arcs of RINGS_ARC to twice as many members, so most of a member's observers share its
@@ -41,7 +41,8 @@ size_t rings_observers(struct rings *r, const struct ulid *id, struct ulid ret[R
 #define RINGS_ARC 32
 uint32_t rings_arc(const struct rings *r, const struct ulid *id);
 
-/* The members that `id` observes, itself on the rings. At most RINGS_SUBJECTS, ordered by the rings. */
+/* rings_subjects() lists the subjects of `id`, the members that it observes, nearest first. `id` must be on the
+ * ring. Returns the count, at most RINGS_SUBJECTS. */
 #define RINGS_SUBJECTS (4 * RINGS_OBSERVERS)
 size_t rings_subjects(struct rings *r, const struct ulid *id, struct ulid ret[RINGS_SUBJECTS]);
 

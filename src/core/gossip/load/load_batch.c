@@ -1,26 +1,27 @@
 #include "core/gossip/load/load_batch.h"
 
 #define HOST_BYTES     7u
-#define ENDPOINT_BYTES 4u                   /* beside which host it is on */
-#define OWNED_BYTES    (2 + ENDPOINT_BYTES) /* behind the number of that */
-#define ID_BYTES       4u                   /* of a host, in its 7 */
-#define VALUE_BYTES    3u                   /* the rest: age, processors, memory */
+#define ENDPOINT_BYTES 4u                   /* without the reference to its host */
+#define OWNED_BYTES    (2 + ENDPOINT_BYTES) /* prefixed with its host's number */
+#define ID_BYTES       4u                   /* the host's hash, within HOST_BYTES */
+#define VALUE_BYTES    3u                   /* the rest: age, CPU, memory */
 #define HOSTS_MAX      (LOAD_BATCH_HOSTS_MAX / HOST_BYTES)
-#define OLDEST         255 /* tenths: what is older is not passed on */
-#define GAP_MORE       255 /* so many places or hosts, and more to follow */
-/* Of one list, so that both stay below the bound: five bytes each, and one for each 255 of all the hosts. */
+#define OLDEST         255 /* older entries are not forwarded */
+#define GAP_MORE       255 /* in a delta: add 255 and read another byte */
+/* Limits each of the two lists so that both fit into the message. An endpoint takes five bytes, and the deltas take
+ * one more byte per 255 hosts. */
 #define GAPS_MAX      (2 * HOSTS_MAX / GAP_MORE)
 #define ENDPOINTS_MAX ((LOAD_BATCH_ENDPOINTS_MAX - GAPS_MAX) / (2 * (ENDPOINT_BYTES + 1)))
 
-/* Hosts in one of the two ways. */
+/* The hosts in one of the two encodings: by hash, or by roster index. */
 struct list {
-    struct buf hosts; /* as in the message */
+    struct buf hosts; /* in wire format */
     size_t hosts_n;
-    size_t place;         /* after the last one */
-    struct buf endpoints; /* OWNED_BYTES each */
+    size_t place;         /* roster index after the last added host */
+    struct buf endpoints; /* STAGED_BYTES each */
 };
 
-/* The order that both sides have; NULL: hosts are named by hash. */
+/* `order` is the roster that both sides share, or NULL if all hosts are identified by hash. */
 struct lists {
     const struct roster_order *order;
     struct list by_hash, by_place;
@@ -57,14 +58,14 @@ static void add_place(struct list *l, size_t place)
     l->place = place + 1;
 }
 
-/* The list that it went to; NULL: there is no room. */
+/* Returns the list that the host was added to, or NULL if that list is full. */
 static struct list *add_host(struct lists *ls, const struct load_news *n, uint8_t tenths)
 {
     uint32_t host = host_of(n->key);
     size_t place = ls->order ? roster_place(ls->order, host) : 0;
     bool placed = ls->order && place < ls->order->n && place >= ls->by_place.place;
     struct list *l = placed ? &ls->by_place : &ls->by_hash;
-    /* A place takes a byte for each 255 of at most 65,536 and one for each host. */
+    /* The limit also suits indexes: they take a byte per host, plus a byte per 255 of at most 65,536 positions. */
     if (l->hosts_n == HOSTS_MAX)
         return NULL;
     if (placed)
@@ -78,7 +79,7 @@ static struct list *add_host(struct lists *ls, const struct load_news *n, uint8_
     return l;
 }
 
-/* Of the host that was added last. */
+/* Adds an endpoint of the most recently added host. */
 static void add_endpoint(struct list *l, const struct load_news *n)
 {
     size_t host = l->hosts_n - 1;
@@ -94,7 +95,7 @@ static void fill(struct lists *ls, const struct loads *loads, const struct load_
 {
     struct load_news n;
     size_t at = 0;
-    struct list *last = NULL; /* where the host before is, whose endpoints may follow */
+    struct list *last = NULL; /* list of the previous host, whose endpoints may follow */
     uint64_t host = 0;
     while (target->all ? loads_next(loads, &at, now_us, &n)
                        : loads_next_news(loads, &at, now_us, &n)) {
@@ -116,7 +117,8 @@ static uint16_t number(const uint8_t *at)
     return (uint16_t)(at[0] << 8 | at[1]);
 }
 
-/* As they are in the message. `before`: hosts that stand before the list; *host: that of the endpoint before. */
+/* Writes the endpoints in wire format. `before` is the number of hosts in earlier lists, and *host is the previous
+ * endpoint's host number. */
 static void put_endpoints(struct buf *out, const struct list *l, size_t before, size_t *host)
 {
     for (size_t i = 0; i < l->endpoints.len; i += OWNED_BYTES) {
@@ -157,20 +159,21 @@ bool load_batch_write(struct buf *out, const struct loads *loads, const struct l
     return any;
 }
 
-/* ---- in ---- */
+/* ---- decoding ---- */
 
 struct reader {
     struct load_read *ret;
     struct loads *loads;
     uint8_t source;
     kith_time now_us;
-    size_t host;            /* the number of the next */
-    struct bytes endpoints; /* of the message */
-    size_t at;              /* the next of them, behind its gap */
-    size_t owner;           /* the number of its host; SIZE_MAX: there is none */
+    size_t host;            /* number of the next host in the message */
+    struct bytes endpoints; /* in wire format */
+    size_t at;              /* offset of the next endpoint, after its delta */
+    size_t owner;           /* that endpoint's host number; SIZE_MAX at the end */
 };
 
-/* Adds the gap at *at, which is behind it then. False: the list ends within it. */
+/* Reads the delta at *at, adds it to *position, and advances *at. Returns false if the list is exhausted or
+ * truncated. */
 static bool take_gap(struct bytes list, size_t *at, size_t *number_of)
 {
     for (; *at < list.len && list.data[*at] == GAP_MORE; (*at)++)
@@ -181,7 +184,7 @@ static bool take_gap(struct bytes list, size_t *at, size_t *number_of)
     return true;
 }
 
-/* How many hosts `places` has; false: it ends within one. */
+/* Counts the hosts in `places`, the list by roster index. Returns false if it is truncated. */
 static bool count_places(struct bytes places, size_t *ret)
 {
     size_t at = 0, place = 0;
@@ -193,7 +196,7 @@ static bool count_places(struct bytes places, size_t *ret)
     return true;
 }
 
-/* Each endpoint is whole and on one of so many hosts. */
+/* Whether each endpoint is complete and has a host number below `hosts`. */
 static bool endpoints_fit(struct bytes endpoints, size_t hosts)
 {
     size_t at = 0, host = 0;
@@ -221,14 +224,14 @@ static void put(struct reader *r, uint64_t key, const struct load_value *value)
         r->ret->old++;
 }
 
-/* Whose is the next endpoint? */
+/* Reads the host number of the next endpoint. */
 static void look_at_owner(struct reader *r)
 {
     if (!take_gap(r->endpoints, &r->at, &r->owner))
         r->owner = SIZE_MAX;
 }
 
-/* The next host, whose value is at `at`, and its endpoints. */
+/* Reads the next host, whose value is at `at`, and its endpoints. */
 static void read_host(struct reader *r, bool known, uint32_t host, const uint8_t *at)
 {
     uint64_t key = (uint64_t)host << 16;

@@ -5,29 +5,29 @@
 #include "core/state/loads.h"
 #include "core/wire/gen/topic.h"
 
-#define LOAD_BATCH_OWN 255 /* not a source: only what is measured at this peer itself */
+#define LOAD_BATCH_OWN 255 /* as `not_from`: send only this peer's own measurements */
 
-/* Where news go, and what may be said of hosts there. */
+/* Describes the receiver of a batch. */
 struct load_target {
-    uint8_t not_from;            /* a source that knows them already */
-    bool all;                    /* also what is no news: the receiver heard none of it from here */
-    const struct roster *roster; /* its own */
-    uint32_t
-        theirs; /* digest of the receivers' order, 0: unknown; hosts are named by place when it is ours */
+    uint8_t not_from;            /* skip entries from this source, which already has them */
+    bool all;                    /* include unchanged entries, for a new receiver */
+    const struct roster *roster; /* this peer's roster */
+    /* The receiver's roster digest, or 0 if unknown. If it matches this peer's, hosts are identified by index. */
+    uint32_t theirs;
 };
 
-/* Appends the news for this target. False: there is none. An endpoint goes with its host's entry, without which it
- * means nothing. What does not fit (2,048 hosts in each of the two ways) is left out. */
+/* Encodes the entries for this target. Returns false if there are none. An endpoint is sent only together with its
+ * host's entry. Hosts beyond 2,048 by hash and 2,048 by index are omitted. */
 bool load_batch_write(struct buf *out, const struct loads *loads, const struct load_target *target,
                       kith_time now_us);
 
 struct load_read {
-    uint32_t news, old; /* entries */
-    uint32_t unknown;   /* entries by place of an order that is not known here: not taken */
-    uint32_t roster;    /* the sender's */
+    uint32_t news, old; /* entries that were newer, and not newer, than the local ones */
+    uint32_t unknown;   /* hosts skipped because their roster index could not be resolved */
+    uint32_t roster;    /* the sender's roster digest */
 };
 
-/* 0, or WIRE_BAD and *err: nothing was taken. */
+/* Applies a batch. Returns 0, or WIRE_BAD with *err set and nothing applied. */
 int load_batch_read(struct load_read *ret, struct loads *loads, const struct roster *roster,
                     struct bytes payload, uint8_t source, kith_time now_us, struct wire_error *err);
 

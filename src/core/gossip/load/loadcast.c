@@ -9,31 +9,31 @@
 
 #include <string.h>
 
-#define ENVELOPE_BYTES 72u   /* of a frame */
-#define ENTRY_BYTES    4u    /* of a batch, by place */
-#define PUBLISH_BYTES  2500u /* a second, of reports in full view; the rest is for direct ones */
-/* A second, over one link: with seven to pass on to, and the frames' envelopes, that is the budget. */
+#define ENVELOPE_BYTES 72u   /* per frame */
+#define ENTRY_BYTES    4u    /* per batch entry, by roster index */
+#define PUBLISH_BYTES  2500u /* per second in full view; the rest of the budget is for topics */
+/* Bytes per second on one link. Seven links, with their envelopes, use up the budget. */
 #define LINK_BYTES   580u
 #define LINKS_MAX    (LOADS_SOURCES - 1)
 #define FORGET_EVERY (30 * KITH_SEC)
-#define OWN_QUIET    KITH_MIN /* an endpoint that is not checked any more */
-#define SMOOTH       8        /* a new latency counts for an eighth */
+#define OWN_QUIET    KITH_MIN /* a local endpoint expires after this long without a successful check */
+#define SMOOTH       8        /* latency EWMA weight of 1/8 */
 
 static const struct token_rate rate = {LOADCAST_BYTES, LOADCAST_BURST};
 
 struct loadcast_counts {
-    uint64_t reports;         /* own, to all */
-    uint64_t news;            /* entries from others that were newer */
-    uint64_t old;             /* and that were not: copies */
+    uint64_t reports;         /* own reports to all peers */
+    uint64_t news;            /* received entries that were newer */
+    uint64_t old;             /* received entries that were not newer */
     uint64_t bytes_sent;      /* payloads and envelopes, of all copies */
-    uint64_t unknown;         /* and that named a host by a place unknown here */
-    uint64_t waited;          /* flushes that the budget put off */
+    uint64_t unknown;         /* received entries with an unknown roster index */
+    uint64_t waited;          /* sends deferred or skipped because of the budget */
     uint64_t direct_messages; /* to subscribers of services */
 };
 
 struct own { /* an instance of this host */
     struct ulid instance;
-    struct bytes topic; /* load/SERVICE; len 0: its rows are not here yet */
+    struct bytes topic; /* load/SERVICE; empty until the instance's rows are known */
     int64_t latency_us;
     kith_time checked_us;
 };
@@ -43,13 +43,13 @@ struct loadcast {
     struct overlay *overlay;
     struct topics *topics;
     struct event_sample sample;
-    kith_time sampled_us; /* KITH_NEVER: not yet */
+    kith_time sampled_us; /* KITH_NEVER before the first sample */
     struct own own[LOADCAST_OWN_MAX];
     size_t own_n;
     bool rows_changed;
-    struct ulid links[LINKS_MAX]; /* source number i + 1; where news came from */
-    uint32_t theirs[LINKS_MAX];   /* digest of each one's roster, as it told last */
-    struct ulid eager[LINKS_MAX]; /* whom the last flush went to */
+    struct ulid links[LINKS_MAX]; /* links[i] is the peer with source number i + 1 */
+    uint32_t theirs[LINKS_MAX];   /* each link's last reported roster digest */
+    struct ulid eager[LINKS_MAX]; /* recipients of the last flush */
     size_t eager_n;
     struct roster roster;
     size_t next_link;
@@ -60,7 +60,7 @@ struct loadcast {
 
 /* ---- needs ---- */
 
-/* Which loads a host subscribes to: those of the services that its instances need or want. */
+/* The load topics that a host subscribes to: those of the services that its instances need or want. */
 
 struct load_needs {
     struct arena mem;
@@ -79,7 +79,7 @@ static void want(struct load_needs *w, struct bytes service)
         w->topics[w->n++] = topic;
 }
 
-/* Adds the topics of what this instance needs; w->mem is the caller's to free. */
+/* Adds the topics of this instance's dependencies. The caller frees w->mem. */
 static void load_needs_add(struct load_needs *w, const struct turn *t, const struct instance_row *i)
 {
     uint8_t key[2 * sizeof(struct ulid)];
@@ -96,7 +96,7 @@ static void load_needs_add(struct load_needs *w, const struct turn *t, const str
         want(w, spec.spec.wants[k]);
 }
 
-/* ---- load ---- */
+/* ---- lifecycle ---- */
 
 struct loadcast *loadcast_new(struct core *core, struct overlay *overlay, struct topics *topics)
 {
@@ -125,7 +125,7 @@ void loadcast_free(struct loadcast *l)
     mem_free(l);
 }
 
-/* ---- what is measured here ---- */
+/* ---- local measurements ---- */
 
 static struct own *find_own(struct loadcast *l, const struct ulid *instance)
 {
@@ -164,7 +164,7 @@ static void forget_own(struct loadcast *l, kith_time now_us)
     l->own_n = n;
 }
 
-/* ---- what its services need ---- */
+/* ---- subscriptions ---- */
 
 void loadcast_members_changed(struct loadcast *l)
 {
@@ -192,7 +192,7 @@ static void name_topic(struct own *o, const struct turn *t, const struct instanc
     o->topic = bytes_of(mem_copy(topic.data, topic.len), topic.len);
 }
 
-/* Its own rows again: whose load this host wants to know, and whose it reports. */
+/* Rescans the local instances for the topics to subscribe to and to publish on. */
 static void look_at_rows(struct loadcast *l, struct turn *t)
 {
     struct bytes prefix = ulid_bytes(&l->core->self);
@@ -216,7 +216,7 @@ static void look_at_rows(struct loadcast *l, struct turn *t)
     l->rows_changed = false;
 }
 
-/* ---- its own report ---- */
+/* ---- this host's report ---- */
 
 static uint16_t latency_value(int64_t latency_us)
 {
@@ -234,7 +234,7 @@ static kith_time flush_every(const struct loadcast *l)
     return is_small(l) ? LOADCAST_FLUSH_SMALL : LOADCAST_FLUSH + l->core->lag_us;
 }
 
-/* So that what everybody sends for everybody stays within what is planned for. */
+/* The report interval that keeps the combined traffic of all hosts within the budget. */
 static kith_time report_every(const struct loadcast *l, const struct turn *t)
 {
     size_t alive = members_alive(l->core->members);
@@ -269,9 +269,9 @@ static void report(struct loadcast *l, struct turn *t)
     flush_by(l, t->now_us);
 }
 
-/* ---- to everybody ---- */
+/* ---- broadcast to all peers ---- */
 
-/* The number of whoever brought news, for a while. */
+/* Maps a peer to a small source number. The numbers are reused round robin. */
 static uint8_t source_of(struct loadcast *l, const struct ulid *id)
 {
     for (size_t i = 0; i < LINKS_MAX; i++) {
@@ -296,7 +296,7 @@ static bool afford(struct loadcast *l, kith_time now_us, size_t bytes)
     return true;
 }
 
-/* True: it is told, or there is nothing to tell. */
+/* Returns false if the budget forces a retry. */
 static bool flush_full(struct loadcast *l, struct turn *t)
 {
     struct buf payload = {0};
@@ -311,7 +311,7 @@ static bool flush_full(struct loadcast *l, struct turn *t)
     return told;
 }
 
-/* The tree leads to it since the last flush: what was told before went other ways, or nowhere. */
+/* Whether the link became eager since the last flush, so that the peer may have missed earlier entries. */
 static bool is_new_link(const struct loadcast *l, const struct ulid *id)
 {
     for (size_t i = 0; i < l->eager_n; i++) {
@@ -357,7 +357,7 @@ static void flush(struct loadcast *l, struct turn *t)
         loads_told(t->loads);
 }
 
-/* How long news wait for others. */
+/* The batching delay for received entries. */
 static kith_time gather_us(const struct loadcast *l)
 {
     struct ulid links[LINKS_MAX];
@@ -388,7 +388,7 @@ bool loadcast_receive(struct loadcast *l, struct turn *t, const struct incoming 
     return true;
 }
 
-/* ---- to those who care ---- */
+/* ---- per-service topics ---- */
 
 static bool said_before(const struct loadcast *l, size_t i)
 {
@@ -399,7 +399,7 @@ static bool said_before(const struct loadcast *l, size_t i)
     return false;
 }
 
-/* The endpoints of one service, and the host that they are on. */
+/* Publishes the load of this host and of its endpoints of one service. */
 static void tell_service(struct loadcast *l, struct turn *t, struct bytes topic)
 {
     struct load_endpoint endpoints[LOAD_REPORT_ENDPOINTS_MAX_ITEMS];
@@ -456,7 +456,7 @@ void loadcast_take(struct loadcast *l, struct turn *t)
         struct load_report r;
         struct arena mem = {0};
         struct wire_error err;
-        /* What is no report at all may be a user's message. */
+        /* A payload that does not decode may be a user's message on the same topic. */
         bool is_report = !ulid_equal(&note.origin, &l->core->self) &&
                          load_report_decode(&r, note.payload, &mem, &err) == 0;
         if (is_report && ulid_equal(&r.node, &note.origin))

@@ -20,45 +20,44 @@
 #include "core/gossip/topics/topics.h"
 #include "core/state/loads.h"
 
-#define LOADCAST_BYTES 4000u  /* a second, that this peer sends */
-#define LOADCAST_BURST 32000u /* what a newcomer's neighbourhood may take at once */
-/* A host's own report to all; more seldom as the cluster's size demands. In a small cluster, where few hops have to
- * be made in time, each frame that is spared counts: more often would be half of all that an idle peer gets. */
+#define LOADCAST_BYTES 4000u  /* this peer's send budget per second */
+#define LOADCAST_BURST 32000u /* burst size, for the initial transfer to new neighbours */
+/* Min interval of a host's report to all peers; it grows with the cluster. A small cluster has few hops and can
+ * afford a longer interval. More frequent reports would be half of an idle peer's traffic there. */
 #define LOADCAST_EVERY       (3 * KITH_SEC)
 #define LOADCAST_EVERY_SMALL (5 * KITH_SEC)
-/* News wait so long for others, and where there are many links longer: each frame has an envelope. */
+/* Batching delay for forwarded entries. It grows with the number of links, because each frame costs an envelope. */
 #define LOADCAST_FLUSH       (400 * KITH_MS)
 #define LOADCAST_FLUSH_SMALL (1200 * KITH_MS)
-/* In a small cluster they go so much earlier with the next thing that wakes the peer anyway: its probes do each
- * second. */
+/* In a small cluster, a flush may run this much early to share a wake-up, such as that of the probes each second. */
 #define LOADCAST_EARLY_SMALL KITH_SEC
-#define LOADCAST_FLUSH_LINK  (100 * KITH_MS) /* a link, where that is more */
-#define LOADCAST_SMALL       64              /* live members */
-#define LOADCAST_OWN_MAX     256             /* own endpoints reported */
+#define LOADCAST_FLUSH_LINK  (100 * KITH_MS) /* per link, if the total exceeds the delay above */
+#define LOADCAST_SMALL       64              /* max live members of a small cluster */
+#define LOADCAST_OWN_MAX     256             /* max local endpoints reported */
 
 struct loadcast;
 
 struct loadcast *loadcast_new(struct core *core, struct overlay *overlay, struct topics *topics);
 void loadcast_free(struct loadcast *l);
 
-/* The host was measured (EVENT_SAMPLE), about once a second. Its reports are made then, so that they are fresh. */
+/* Handles EVENT_SAMPLE, about once a second. Reports are created here, so that they are fresh. */
 void loadcast_sample(struct loadcast *l, struct turn *t, const struct event_sample *sample);
-/* A check of an own instance ended (EVENT_CHECKED). */
+/* Handles EVENT_CHECKED for a local instance. */
 void loadcast_checked(struct loadcast *l, struct turn *t, const struct event_checked *checked);
-/* A member came or went. */
+/* Call when a member joins or leaves. */
 void loadcast_members_changed(struct loadcast *l);
-/* An own instance, or what a service is, changed. */
+/* Call for each changed row. Tracks the local instances and their services. */
 void loadcast_row(struct loadcast *l, const struct row *row);
 
-/* load_batch. False: another kind. */
+/* Handles `load_batch`. Returns false for other kinds. */
 bool loadcast_receive(struct loadcast *l, struct turn *t, const struct incoming *in);
-/* Reads what came on topics for this peer. After topics_receive(). */
+/* Applies the load reports that arrived on subscribed topics. Call after topics_receive(). */
 void loadcast_take(struct loadcast *l, struct turn *t);
 
 void loadcast_time(struct loadcast *l, struct turn *t);
 kith_time loadcast_deadline(const struct loadcast *l);
 
-/* Adds its counters ("load....") to what `kith info` shows. */
+/* Adds the counters with the prefix "load." for `kith info`. */
 void loadcast_info(const struct loadcast *l, struct info *ret, struct arena *mem);
 
 #endif

@@ -28,7 +28,7 @@ static int compare(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-/* Of the sorted keys, byte by byte: the same on every machine. */
+/* Hashes the sorted keys in big-endian form, so that the digest is the same on every architecture. */
 static uint32_t digest_of(const uint32_t *keys, size_t n)
 {
     uint64_t digest = 0;

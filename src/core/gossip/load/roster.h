@@ -9,7 +9,7 @@
 #include "core/state/members.h"
 
 struct roster_order {
-    uint32_t *keys; /* the hosts' parts of loads_host_key(), rising; two hosts may have one */
+    uint32_t *keys; /* host hashes from loads_host_key(), ascending; may contain duplicates */
     size_t n;
     uint32_t digest; /* 0 while there is no member */
 };
@@ -19,17 +19,17 @@ struct roster {
     bool stale;
 };
 
-void roster_init(struct roster *r); /* to be filled by the first roster_look() */
+void roster_init(struct roster *r); /* the first roster_refresh() fills it */
 void roster_deinit(struct roster *r);
 
-/* Some member came, or was forgotten; what else happens to one changes nothing. */
+/* Marks the roster as stale. Only added and forgotten members affect the order. */
 void roster_changed(struct roster *r);
-/* Looks at the members, if they changed. */
+/* Rebuilds the order if the roster is stale. */
 void roster_look(struct roster *r, const struct members *members);
 
-/* The order with this digest; NULL: neither the present one nor the one before. */
+/* The current or previous order with this digest, or NULL. */
 const struct roster_order *roster_find(const struct roster *r, uint32_t digest);
-/* The place of a host; order->n: it has none. */
+/* The index of a host, or order->n if it is absent. */
 size_t roster_place(const struct roster_order *order, uint32_t key);
 
 #endif
