@@ -56,7 +56,7 @@ void mail_send(zsock_t *to, void *object)
 
 void *mail_receive(zsock_t *from, bool *ret_end)
 {
-    /* A message that is no pointer is czmq's own "$TERM" from zactor_destroy(). */
+    /* A message that is not a pointer is czmq's "$TERM" command. */
     void *object = NULL;
     int rc;
     do

@@ -11,39 +11,40 @@
 #include "core/wire/event.h"
 #include <czmq.h>
 
-/* Effects for one actor: a copy of what the machine asked for. */
+/* A copy of the state machine's effects for one actor. */
 struct job {
     struct effects effects;
 };
 
-/* An event for the machine; what it points to lies in mem. Its times are filled in by the loop. */
+/* An event for the state machine, with its data in `mem`. The loop fills in the timestamps. */
 struct report {
     struct event event;
     struct arena mem;
 };
 
 struct job *job_new(const struct effect *e); /* holds a deep copy */
-/* The same of one of a step's effects, of which those before it and all batches are done. When no other is left the
- * job takes the memory of all in place of a copy: `all` is empty then, and `e` is the job's. */
+/* Like job_new(), but avoids the copy where possible. `e` is in `all`; the effects before it and all EFFECT_STOREs
+ * must have been executed. If no other effect remains, the job takes over the memory of `all`, including `e`, and
+ * leaves `all` empty. */
 struct job *job_of_step(struct effects *all, const struct effect *e);
 void job_free(struct job *j);
 
 struct report *report_new(enum event_kind kind);
 void report_free(struct report *r);
 
-/* Passes the object on. The socket's high-water mark must be off, so this never waits; an actor's pipe has one of 1,000
- * a side unless zsys_set_pipehwm(0) was called before. What is given to an actor that stands still is bounded by
- * whoever gives it. */
+/* Sends the object, and transfers ownership. The socket's high-water mark must be off, so that this never blocks; an
+ * actor's pipe has a mark of 1,000 per side unless zsys_set_pipehwm(0) was called first. The sender must therefore
+ * limit what it queues for a stalled actor. */
 void mail_send(zsock_t *to, void *object);
 
-/* The next object, or NULL: none is waiting, or *ret_end became true because the actor shall end. */
+/* Returns the next object without blocking, or NULL if there is none. Sets *ret_end if the actor must exit. */
 void *mail_receive(zsock_t *from, bool *ret_end);
 
-/* The last thing an actor does. */
+/* Signals that the actor has finished. Must be its last message. */
 void mail_end(zsock_t *to);
 
-/* Ends an actor: it handles what it was given before, and what it still reports is freed (czmq's own
- * end would throw it away unfreed). */
+/* Stops an actor after it has handled its queued jobs. Frees its remaining reports, which zactor_destroy() alone
+ * would leak. */
 void mail_stop(zactor_t **actor);
 
 #endif

@@ -8,6 +8,6 @@
  */
 #include <czmq.h>
 
-zactor_t *archivist_new(const char *data); /* the data folder; borrowed */
+zactor_t *archivist_new(const char *data); /* borrows the path of the data directory */
 
 #endif

@@ -1,15 +1,16 @@
 #ifndef KITH_SHELL_COUNTS_H
 #define KITH_SHELL_COUNTS_H
 /*
- * The shell's counters, as named numbers for `kith info`: queues by lane (lane.NAME.queued and so on), connections and
- * refused handshakes (shell.*), and syncs and disk space of the registry (store.*).
+ * The counters of the daemon's I/O layer (the "shell" around the state machine), for `kith info`: queues by lane
+ * (lane.NAME.queued and so on), connections and refused handshakes (shell.*), and syncs and disk space of the registry
+ * (store.*).
  */
 #include "core/wire/effect.h"
 #include "daemon/net/transport.h"
 #include "daemon/store/store.h"
 #include "lib/base/arena.h"
 
-/* Lists and names in mem. `store` may be NULL: then its counters are omitted. */
+/* Allocates the list and the names in `mem`. If `store` is NULL, its counters are omitted. */
 void counts_take(struct event_counted *ret, const struct transport *t, const struct store *store,
                  struct arena *mem);
 
@@ -20,12 +21,12 @@ void counts_take(struct event_counted *ret, const struct transport *t, const str
  * history. Only the peer's thread knows them.
  */
 
-struct gossip_metrics { /* zeroed: the first time gives no rates */
+struct gossip_metrics { /* start zeroed; the first call yields no rates */
     uint64_t in, out;
     kith_time at_us;
 };
 
-/* `e` is EFFECT_METRICS; the list that it then has lies in mem. */
+/* Returns a copy of the EFFECT_METRICS `e` with the rates added. The new list is allocated in `mem`. */
 struct effect gossip_metrics_add(struct gossip_metrics *g, const struct effect *e,
                                  const struct transport *t, kith_time now_us, struct arena *mem);
 

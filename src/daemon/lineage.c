@@ -10,9 +10,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define PATH_SIZE 4200 /* of a data folder and what is put behind its name */
+#define PATH_SIZE 4200 /* a data directory's path plus a suffix */
 
-/* The folder above, and the name of the file in it. */
+/* Derives the parent directory of `dir`, and the name of the lineage file in it. */
 static bool split(const char *dir, char above[PATH_SIZE], char name[PATH_SIZE])
 {
     const char *slash = strrchr(dir, '/');
@@ -21,7 +21,7 @@ static bool split(const char *dir, char above[PATH_SIZE], char name[PATH_SIZE])
     return snprintf(name, PATH_SIZE, ".%s.lineage", slash + 1) < PATH_SIZE;
 }
 
-/* Zero: it is not known. */
+/* Returns zero if the lineage file is missing or invalid. */
 static struct ulid read_mark(const char *dir)
 {
     char above[PATH_SIZE], name[PATH_SIZE];
@@ -50,7 +50,7 @@ static int write_mark(const char *dir, const struct ulid *data, struct buf *why)
     return LINEAGE_HOST;
 }
 
-/* A folder in which nothing is has nothing to lose. */
+/* An empty directory does not need to be retained. */
 static bool has_any(const char *dir)
 {
     DIR *d = opendir(dir);
@@ -93,7 +93,7 @@ void lineage_retire(struct buf *out, const char *dir, const struct ulid *data)
     lineage_forget(dir);
 }
 
-/* Of one that was made before lineages were known: of the time when it was last changed. */
+/* Returns `mark` or, for a directory without a lineage file, an id made from its mtime and inode. */
 static struct ulid name_of(const char *dir, const struct ulid *mark)
 {
     struct ulid ret = *mark;
@@ -116,7 +116,7 @@ static int put_aside(const char *dir, const struct ulid *mark, struct ulid *ret,
     int bad = 0;
 
     if (!has_any(dir)) {
-        (void)unlink(dir); /* a link into the pool, to data that are gone */
+        (void)unlink(dir); /* it may be a dangling link into the storage pool */
         return 0;
     }
     print_aside(&path, dir, &name);
@@ -149,7 +149,7 @@ static int begin_other(const char *dir, const struct lineage_want *want, const s
     bool any = has_any(dir);
 
     if (!anew && ulid_is_zero(mark) && any)
-        return 0; /* of before lineages were known */
+        return 0; /* adopt data that predates lineage files */
     if (!anew && want->state) {
         buf_printf(why, "its data (lineage %s) is not on this host", ulid_text(&want->data).s);
         if (any)
@@ -168,7 +168,8 @@ int lineage_begin(const char *dir, const struct lineage_want *want, struct linea
     int bad = 0;
 
     *ret = (struct lineage_found){.data = want->data};
-    if (ulid_is_zero(&want->data)) /* a mark alone is left of what went elsewhere */
+    /* With an empty directory, the lineage file is a leftover of moved data. */
+    if (ulid_is_zero(&want->data))
         ret->data = ulid_is_zero(&mark) || !has_any(dir) ? want->instance : mark;
     else if (!ulid_equal(&want->data, &mark))
         bad = begin_other(dir, want, &mark, ret, why);
@@ -191,7 +192,7 @@ void lineage_reuse(const char *dir, const char *to, const struct ulid *data)
     struct ulid mark = read_mark(dir);
 
     if (ulid_equal(&mark, data) && access(to, F_OK) != 0 && rename(dir, to) == 0)
-        lineage_forget(dir); /* else an instance would take an empty directory for these data */
+        lineage_forget(dir); /* or an instance would mistake an empty directory for this data */
 }
 
 int lineage_settle(const char *from, const char *dir, const struct ulid *data,

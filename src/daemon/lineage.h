@@ -10,44 +10,46 @@
 #include "lib/base/ulid.h"
 
 struct lineage_want {
-    struct ulid instance; /* that is to start */
-    struct ulid data; /* zero: whatever is there. The instance's own id: nothing, it begins again */
-    bool state;       /* it is not to start with any others; else it may, with nothing */
-    bool began;       /* they did begin with it, and are to be here */
-    bool anew;        /* it begins again, and what it gets is called `data` */
+    struct ulid instance; /* the instance that is about to start */
+    struct ulid data;     /* the required lineage; zero: any; the instance's own id: start empty */
+    bool state;           /* if the lineage is missing, fail instead of starting empty */
+    bool began; /* the instance has already created its lineage, so the data must be here */
+    bool anew;  /* start empty, with `data` as the new lineage */
 };
 
 struct lineage_found {
-    struct ulid data;  /* what the folder has now, if there is one already */
-    struct ulid aside; /* what was there and is kept aside; zero: nothing */
+    struct ulid data;  /* the directory's lineage from now on */
+    struct ulid aside; /* the lineage that was renamed to SLOT.old-LINEAGE, or zero */
 };
 
 enum { LINEAGE_ABSENT = 1, LINEAGE_HOST };
 
-/* Before an instance starts in `dir`. 0, or with the reason in *why LINEAGE_ABSENT: the data that it is to have are not
- * here, or LINEAGE_HOST: this host cannot write. */
+/* Prepares `dir` before an instance starts. Returns 0, LINEAGE_ABSENT if the required data is not on this host, or
+ * LINEAGE_IO_ERROR if a write failed. The reason is appended to *why. */
 int lineage_begin(const char *dir, const struct lineage_want *want, struct lineage_found *ret,
                   struct buf *why);
 
 /* Creates DATA/data and DATA/data/SERVICE as kith-run does, whatever the umask is. */
 void lineage_make_above(const char *dir);
 
-/* The data have left `dir`. Otherwise an instance would take an empty directory for them. */
+/* Removes the lineage file after the data has left `dir`. Otherwise an instance would mistake an empty directory for
+ * that data. */
 void lineage_forget(const char *dir);
 
-/* Whatever is in `dir` has this lineage from now on. 0, or LINEAGE_HOST with the reason in *why. */
+/* Assigns this lineage to the current contents of `dir`. Returns 0, or LINEAGE_IO_ERROR with the reason in *why. */
 int lineage_adopt(const char *dir, const struct ulid *data, struct buf *why);
 
-/* The folder at `from`, which has `data`, becomes `dir`. 0, or not, with the reason in *why. */
+/* Renames the directory `from`, which has the lineage `data`, to `dir`, and retains the previous contents. Returns
+ * 0, or nonzero with the reason in *why. */
 int lineage_settle(const char *from, const char *dir, const struct ulid *data,
                    struct lineage_found *ret, struct buf *why);
 
-/* An older copy of the same data in `dir` becomes `to`, where they are about to be brought: then only what differs
- * comes. */
+/* If `dir` holds an older copy of the lineage `data`, renames it to `to`, the target of an upcoming transfer. Only
+ * the differences then have to be transferred. */
 void lineage_reuse(const char *dir, const char *to, const struct ulid *data);
 
-/* Where data of a lineage are, if they are here, before they are removed: aside. `dir` is no longer theirs then, so
- * what begins there next is not taken for them. */
+/* Prepares the removal of a lineage, and appends the path to delete to *out. If `dir` holds that lineage, it is
+ * first renamed to SLOT.old-LINEAGE, so that new data in `dir` is not mistaken for it. */
 void lineage_retire(struct buf *out, const char *dir, const struct ulid *data);
 
 #endif

@@ -10,16 +10,17 @@
 #include "lib/base/bytes.h"
 #include "lib/base/time.h"
 
-#define HOURLY_MAX        512 /* pairs remembered: more than a person reads, 40 KiB */
+#define HOURLY_MAX        512 /* pairs tracked; more than anyone would read */
 #define HOURLY_PERIOD_US  KITH_HOUR
-#define HOURLY_NAME_BYTES 64 /* of address and of reason; longer ones are cut */
+#define HOURLY_NAME_BYTES 64 /* longer addresses and reasons are truncated */
 
 struct hourly;
 
 struct hourly *hourly_new(void);
 void hourly_free(struct hourly *h);
 
-/* Counts one. True: say it now; *ret_before is how often it happened unsaid since the last time. */
+/* Counts one occurrence. Returns true if it should be logged now; *ret_suppressed is then the number suppressed
+ * since the previous line. */
 bool hourly_say(struct hourly *h, const char *address, const char *reason, kith_time now_us,
                 uint64_t *ret_before);
 

@@ -33,27 +33,27 @@ struct loop {
     struct peer *peer;
     struct effects effects;
     struct host_sampler sampler;
-    kith_time sample_us; /* of the next one */
+    kith_time sample_us; /* time of the next sample */
     struct pollset_item signal, writer, procs, checks, lookups, recorder, streams_item, alerts_item,
         mesh_item, network_item, acme_item, archivist_item, logs_item;
     struct gossip_metrics gossip;
     zactor_t *streams, *alerts, *mesh, *network, *acme, *logs,
-        *archivist; /* NULL: there was nothing for it yet */
+        *archivist; /* each is NULL until its first use */
     struct telemetry *telemetry;
     struct ulid self, boot;
-    kith_time due_us;  /* since when a deadline is held back by a backlog; KITH_NEVER: it is not */
-    kith_time beat_us; /* the next heartbeat in the lookup file */
-    bool interrupted;  /* by a first SIGINT */
-    bool stays;        /* what runs here goes on without this daemon */
-    bool more;         /* the last event was a frame that said so */
-    uint64_t given;    /* token of the last batch that the writer was given, */
-    uint64_t written;  /* and of the last one that it is done with */
-    uint64_t rows;     /* given since the heap was, */
-    uint64_t quiet;    /* and `given` when that was looked at */
-    unsigned still;    /* samples since then in which it did not change */
+    kith_time due_us;          /* since when a backlog has delayed EVENT_TIME, or KITH_NEVER */
+    kith_time beat_us;         /* the next heartbeat in the lookup file */
+    bool interrupted;          /* a first SIGINT was received */
+    bool stays;                /* services keep running after the daemon exits */
+    bool more;                 /* the last event was a frame with `more` set */
+    uint64_t given;            /* of the last batch sent to the writer */
+    uint64_t written;          /* of the last batch that the writer finished */
+    uint64_t rows;             /* stored since the heap was last trimmed */
+    uint64_t quiet;            /* `submitted_token` at the previous sample */
+    unsigned still;            /* consecutive samples without a write */
     kith_time text_pages_us;   /* code pages are not released again before this */
     uint64_t most_connections; /* since the heap was trimmed */
-    bool counts_wanted;        /* the machine asked what is counted here */
+    bool counts_wanted;        /* an EFFECT_COUNT awaits its response */
     bool ended;
     int exit_code;
 };
@@ -72,7 +72,7 @@ static void fail(struct loop *l)
     l->exit_code = 1;
 }
 
-/* For actors that are started by their first use. */
+/* Adds a newly started actor to the poll set, and returns it. */
 static zactor_t *wait_for(struct loop *l, struct pollset_item *item, zactor_t *actor)
 {
     pollset_add(transport_set(l->transport), item, zsock_resolve(actor), /* tell= */ NULL,
@@ -80,7 +80,7 @@ static zactor_t *wait_for(struct loop *l, struct pollset_item *item, zactor_t *a
     return actor;
 }
 
-/* Byte streams have a thread from their first use on. */
+/* Starts the actor on first use, as the functions for the other optional actors do. */
 static void give_stream_actor(struct loop *l, const struct effect *e)
 {
     const struct loop_parts *parts = l->parts;
@@ -97,7 +97,6 @@ static void stream(struct loop *l, const struct effect *e)
         give_stream_actor(l, e);
 }
 
-/* Nobody may ever do anything about an alert: then there is no such thread. */
 static void notify(struct loop *l, const struct effect *e)
 {
     if (l->alerts == NULL)
@@ -105,7 +104,6 @@ static void notify(struct loop *l, const struct effect *e)
     give(l->alerts, &l->alerts_item, e);
 }
 
-/* The audit log has a thread from its first use on. */
 static void give_archivist(struct loop *l, const struct effect *e)
 {
     if (l->archivist == NULL)
@@ -133,7 +131,6 @@ static void start_acme(struct loop *l)
         l->acme = wait_for(l, &l->acme_item, acme_actor_new(l->parts->data));
 }
 
-/* These have a thread from their first use on. */
 /* EFFECT_EXPORT: saves the rows in DATA/unsent-TIME.txt for the operator. If that fails, they are lost. */
 static void unsent_write(const char *data, struct bytes text)
 {
@@ -173,7 +170,8 @@ static void start_mesh(struct loop *l)
         l->mesh = wait_for(l, &l->mesh_item, mesh_actor_new(l->parts->mesh, l->telemetry));
 }
 
-/* It is told all from the first time on: whoever begins to use it has all told again (mesh_use.h). */
+/* Once it runs, the mesh actor gets every lookup update. The first use of the mesh triggers a full update
+ * (mesh_use.h). */
 static void tell_lookup(struct loop *l, const struct effect *e)
 {
     if (e->kind == EFFECT_LOOKUP) {
@@ -342,7 +340,8 @@ static void execute(struct loop *l, const struct effect *e, kith_time now_us)
     }
 }
 
-/* In order, but that the disk has its work before the answers go out that waited for the last: that takes as long. */
+/* Executes the effects in order, except that stores go first. The next write then overlaps with sending the
+ * responses that waited for the previous write, which takes about as long. */
 static void execute_all(struct loop *l, kith_time now_us)
 {
     const struct effects *e = &l->effects;
@@ -354,7 +353,7 @@ static void execute_all(struct loop *l, kith_time now_us)
             execute(l, &e->items[i], now_us);
 }
 
-/* A batch is with the writer, which tells when it is done with the newest that it has. */
+/* Whether the writer has a batch that it has not reported yet. */
 static bool is_writing(const struct loop *l)
 {
     return l->written < l->given;
@@ -362,7 +361,8 @@ static bool is_writing(const struct loop *l)
 
 static void step(struct loop *l, struct event *event)
 {
-    event->boot_us = clock_boot_us(); /* first: a lease counts from no later than it is asked for */
+    /* Read first, so that a lease never starts after its request. */
+    event->boot_us = clock_boot_us();
     event->now_us = clock_now_us();
     event->wall_us = clock_wall_us();
     effects_reset(&l->effects);
@@ -373,7 +373,7 @@ static void step(struct loop *l, struct event *event)
     if (event->kind == EVENT_STORED)
         l->written = event->token;
     if (event->kind == EVENT_STORE_FAILED) {
-        l->written = l->given; /* what it has else it drops */
+        l->written = l->given; /* the writer drops its remaining batches */
         writer_resume(l->parts->writer);
         pollset_touch(&l->writer);
     }
@@ -383,8 +383,8 @@ static void step(struct loop *l, struct event *event)
 
 /* ---- events ---- */
 
-/* True: there may be more of the class. A few frames of a snapshot may take longer than many others: nothing else
- * waits for more than one of them. */
+/* Returns true if more frames of the class may be waiting. There is also a time budget, because a single snapshot
+ * frame can take longer than many other frames. */
 static bool take_frames(struct loop *l, enum transport_class class, int max)
 {
     struct event event = {.kind = EVENT_FRAME};
@@ -399,8 +399,8 @@ static bool take_frames(struct loop *l, enum transport_class class, int max)
     return true;
 }
 
-/* What clients ask and other peers send of the registry: however much of it comes until the disk is free, it goes there
- * and to others in one piece. Every other event takes it along; the writer's answer is one. */
+/* Handles client requests and registry frames. Their writes accumulate while the disk is busy, and are then stored
+ * and pushed as one batch. Any other event flushes them, including the writer's report. */
 static void take_rest(struct loop *l)
 {
     struct event event = {.kind = EVENT_FLUSH};
@@ -428,7 +428,7 @@ static void take_reports(struct loop *l, zactor_t *actor, const struct pollset_i
             return;
         step(l, &r->event);
         report_free(r);
-        if (clock_now_us() >= until_us) /* probes wait meanwhile */
+        if (clock_now_us() >= until_us) /* do not delay probes any longer */
             return;
     }
 }
@@ -484,7 +484,7 @@ static void tell_time(struct loop *l, bool backlog)
     l->due_us = KITH_NEVER;
 }
 
-/* After all that is known has been told. */
+/* Updates the watchdog and the lookup file's heartbeat. Call after all pending lookup updates have been sent. */
 static void beat(struct loop *l)
 {
     kith_time now_us = clock_now_us();
@@ -528,7 +528,7 @@ static void give_back(struct loop *l)
     l->most_connections = connections;
 }
 
-/* What changes on the host without a notification. */
+/* Polls for host changes that cause no notification. */
 static void watch_host(struct loop *l)
 {
     struct event event = {.kind = EVENT_LISTENERS};
@@ -546,8 +546,8 @@ static void watch_exports(struct loop *l)
     arena_deinit(&mem);
 }
 
-/* Periodic work follows the samples, so each start draws its own phase. With the probes, which hosts send together,
- * they would also write shared rows together. */
+/* Samples drive periodic work, so each start picks a random phase. If samples were aligned across hosts, as probes
+ * are, all hosts would write shared rows at the same time. */
 static kith_time next_sample_us(const struct loop *l, kith_time now_us)
 {
     kith_time phase_us = LOOP_SAMPLE_US * l->boot.b[sizeof l->boot.b - 1] / (UINT8_MAX + 1);
@@ -657,7 +657,7 @@ int loop_run(const struct loop_parts *parts, const struct event_start *start)
     step(&l, &event);
     notify_ready(parts->notify);
     arena_deinit(parts->loaded);
-    malloc_trim(/* pad= */ 0); /* that was a third of all */
+    malloc_trim(/* pad= */ 0); /* loading took a third of all memory */
     while (!l.ended)
         turn(&l);
     wait_for_none(&l);

@@ -21,42 +21,43 @@
 
 #include <czmq.h>
 
-#define LOOP_MEMBER_MAX 256 /* frames a turn, of each class */
+#define LOOP_MEMBER_MAX 256 /* frames per turn, by traffic class */
 #define LOOP_TOPIC_MAX  128
 #define LOOP_REST_MAX   16
-#define LOOP_CLASS_US   (20 * KITH_MS) /* the longest turn of one class, or of one actor's reports */
-#define LOOP_STILL      3 /* samples without a change: code that is not used is given up */
+/* Time budget per turn for one class, or one actor's reports. */
+#define LOOP_CLASS_US (20 * KITH_MS)
+#define LOOP_STILL    3 /* samples without a write before code pages are released */
 /* Released code pages have to be faulted in again, so they are released at most this often. */
 #define LOOP_TEXT_PAGES_US KITH_MIN
-#define LOOP_TRIM_ROWS     1024 /* stored since the heap was given back: it is once more */
-#define LOOP_TRIM_CLOSED   2    /* the same for outgoing connections that were closed */
-#define LOOP_REPORTS_MAX   256  /* reports a turn, of each actor */
-#define LOOP_DRAIN_US      (500 * KITH_MS) /* the longest that a backlog holds the time back */
-#define LOOP_SAMPLE_US     (1 * KITH_SEC)  /* the host is measured so often */
-#define LOOP_FLUSH_US      (200 * KITH_MS) /* at the end, for frames that are queued */
+#define LOOP_TRIM_ROWS     1024            /* the heap is trimmed after this many stored rows */
+#define LOOP_TRIM_CLOSED   2               /* or after this many outgoing connections have closed */
+#define LOOP_REPORTS_MAX   256             /* reports per turn from each actor */
+#define LOOP_DRAIN_US      (500 * KITH_MS) /* the longest that a backlog may delay EVENT_TIME */
+#define LOOP_SAMPLE_US     (1 * KITH_SEC)  /* interval of host load samples */
+#define LOOP_FLUSH_US      (200 * KITH_MS) /* time to send queued frames at exit */
 
 struct loop_parts { /* all borrowed */
     struct transport *transport;
     zactor_t *writer, *procs, *checks;
     struct shell_lookups *lookups;
-    const struct stream_actor_config
-        *streams; /* its actor is made here, when there is something for it */
-    const struct mesh_actor_config *mesh;       /* likewise */
-    const struct remediator_config *mender;     /* likewise */
-    const struct network_actor_config *network; /* likewise */
-    struct listener_watch *listeners;           /* NULL: this host publishes no ports */
-    zactor_t *recorder;                         /* NULL: no history is kept */
-    zsock_t *keys; /* EFFECT_KEYS goes there, as jobs (actor_message.h); NULL: nowhere */
-    const struct store *store; /* to be counted only: the writer's */
-    const char *data;          /* folder: what is exported goes into a file there */
-    struct arena *loaded; /* the stored rows of `start`: freed when the machine has taken them in */
-    kith_time back_us;    /* after SIGTERM */
+    /* The configurations of four actors that are started on first use. */
+    const struct stream_actor_config *streams;
+    const struct mesh_actor_config *mesh;
+    const struct remediator_config *mender;
+    const struct network_actor_config *network;
+    struct listener_watch *listeners; /* NULL: this host publishes no ports */
+    zactor_t *recorder;               /* NULL: no history is kept */
+    zsock_t *keys;             /* receives EFFECT_KEYS as jobs (actor_message.h); may be NULL */
+    const struct store *store; /* the writer's store; used here only for statistics */
+    const char *data;          /* the data directory */
+    struct arena *loaded;      /* the stored rows of `start`; freed once they are loaded */
+    kith_time back_us;         /* the expected downtime that is announced after SIGTERM */
     struct notify *notify;
     int signal_fd; /* a signalfd of SIGTERM and SIGINT, non-blocking */
 };
 
-/* Runs one machine from `start` until it exits. Returns the exit code of the program, or LOOP_AGAIN: it is to be
- * started once more, with what is stored then. */
+/* loop_run() runs the state machine from `start` until it exits. It returns the program's exit code, or LOOP_RESTART
+ * if the daemon must start again from its stored state. */
 #define LOOP_AGAIN (-1)
 int loop_run(const struct loop_parts *parts, const struct event_start *start);
 

@@ -9,7 +9,7 @@
 
 static bool ours;
 
-/* The daemon has ended; so does the container, unless it is to be started once more. */
+/* Exits with the daemon's status, which stops the container, or re-executes kithd for PID1_RESTART. */
 static _Noreturn void end_as(int status, const sigset_t *signals, char **argv)
 {
     if (WIFSIGNALED(status))
@@ -22,7 +22,7 @@ static _Noreturn void end_as(int status, const sigset_t *signals, char **argv)
     exit(1);
 }
 
-/* Waits for all that have ended. True: the daemon is one of them. */
+/* Reaps all exited children. Returns true if the daemon was among them. */
 static bool reap(pid_t daemon, int *ret_status)
 {
     bool ended = false;
@@ -57,7 +57,7 @@ void pid1_divide(char **argv)
     while (!reap(daemon, &status)) {
         siginfo_t info;
         int signal = sigwaitinfo(&all, &info);
-        /* What a terminal sends goes to the daemon as well, by itself. */
+        /* Signals from a terminal already reach the daemon directly. */
         if (signal > 0 && signal != SIGCHLD && info.si_code != SI_KERNEL)
             kill(daemon, signal);
     }

@@ -7,13 +7,13 @@
  */
 #include <stdbool.h>
 
-#define PID1_AGAIN 255 /* exit status of the daemon: it is to be started once more */
+#define PID1_AGAIN 255 /* the daemon's exit status that requests a restart */
 
-/* Before there is any thread. Returns at once when this is not process 1, else in the daemon alone; process
- * 1 ends with the daemon's exit status. */
+/* Call before any thread exists. Does nothing unless this is process 1. Otherwise forks, and returns only in the
+ * child; process 1 later exits with the child's status. */
 void pid1_divide(char **argv);
 
-/* Whether everything ends with this daemon, services too: it was started as process 1. */
+/* Whether kithd was started as process 1, so that all services exit with it. */
 bool pid1_is_ours(void);
 
 #endif

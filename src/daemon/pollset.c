@@ -6,12 +6,11 @@
 #include <time.h>
 #include <unistd.h>
 
-/* Nobody sleeps longer: a clock that was read wrong once must not stop a thread for good. */
+/* Caps every wait, so that one wrong clock reading cannot block a thread forever. */
 #define WAIT_MAX_US (60 * KITH_SEC)
-/* Nobody wakes at the very moment either: what is due soon after is done in the same turn, which saves a tenth of what
- * an idle peer costs. */
+/* Timer slack: waking slightly late handles nearby deadlines in one turn, which saves 10 % of an idle peer's cost. */
 #define WAIT_SLACK_US (KITH_MS / 2)
-/* Taken from the kernel at once; those beyond are reported in the next turn. */
+/* Events per epoll call; any others are reported in the next turn. */
 #define READY_MAX 64
 
 void pollset_init(struct pollset *p)
@@ -141,7 +140,7 @@ static void set_ready(struct pollset_item *i, short state)
     TAILQ_INSERT_TAIL(&i->set->ready, i, by_turn);
 }
 
-/* Asks a socket for its state, which also takes in what its descriptor told of. */
+/* Queries ZMQ_EVENTS, which also consumes the notification on the socket's descriptor. */
 static void ask(struct pollset_item *i)
 {
     int state = 0;
@@ -174,7 +173,7 @@ static kith_time wait_us(kith_time until_us)
     return left_us <= 0 ? 0 : kith_time_min(left_us + WAIT_SLACK_US, WAIT_MAX_US);
 }
 
-/* By the microsecond, which Linux can from 5.11 on. */
+/* Waits with microsecond resolution where possible (Linux 5.11 and later). */
 static int wait(struct pollset *p, struct epoll_event *events, kith_time for_us)
 {
     struct timespec most = {.tv_sec = for_us / KITH_SEC, .tv_nsec = for_us % KITH_SEC * 1000};
@@ -190,7 +189,8 @@ static int wait(struct pollset *p, struct epoll_event *events, kith_time for_us)
     return epoll_wait(p->epoll_fd, events, READY_MAX, (int)((for_us + KITH_MS - 1) / KITH_MS));
 }
 
-/* Of a descriptor. What ended or failed is told as what is waited for: the next call on it says so. */
+/* Converts a descriptor's epoll events. A hangup or error is reported as the requested events, so that the owner's
+ * next read or write detects it. */
 static short state_of(const struct pollset_item *i, uint32_t events)
 {
     int state = events & (EPOLLHUP | EPOLLERR) ? i->events : 0;
@@ -215,7 +215,7 @@ static void ask_told(struct pollset *p, kith_time for_us)
     }
 }
 
-/* Any of them may remove any other. */
+/* A callback may remove any item, so the cursor is kept in the set. */
 static void tell_all(struct pollset *p)
 {
     struct pollset_item *i;

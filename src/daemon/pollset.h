@@ -17,20 +17,20 @@
 
 struct pollset;
 
-/* Called by pollset_wait() for what is ready. It may add and remove any items. */
+/* Called by pollset_wait() for a ready item. It may add and remove any items. */
 typedef void pollset_told(void *arg);
 
-/* Stands beside the socket or descriptor, stays where it is, and is removed before that is closed; a zeroed one is in
- * no set. */
+/* Owned by the caller. It must not move while in a set, and must be removed before its socket or descriptor is
+ * closed. A zeroed item is in no set. */
 struct pollset_item {
-    struct pollset *set; /* NULL: none */
-    void *socket;        /* NULL: a descriptor */
+    struct pollset *set; /* NULL if in no set */
+    void *socket;        /* NULL for a plain descriptor */
     int fd;
     short events; /* ZMQ_POLLIN, ZMQ_POLLOUT */
-    short state;  /* what is ready in this turn */
+    short state;  /* the events that are ready in this turn */
     bool restless;
     bool is_pipe;       /* see pollset_add_pipe() */
-    pollset_told *tell; /* NULL: its state is looked at by pollset_ready() */
+    pollset_told *tell; /* NULL if the owner uses pollset_ready() instead */
     void *arg;
     TAILQ_ENTRY(pollset_item) by_rest, by_turn;
 };
@@ -39,42 +39,44 @@ TAILQ_HEAD(pollset_items, pollset_item);
 
 struct pollset {
     int epoll_fd;
-    struct pollset_items restless; /* sockets to be asked whether or not the kernel tells of them */
-    struct pollset_items ready;    /* of this turn */
-    struct pollset_item *next;     /* of these, whose tell() is called next */
-    bool coarse;                   /* the kernel waits by the millisecond only */
+    struct pollset_items restless; /* sockets to query even without an epoll event */
+    struct pollset_items ready;    /* items that are ready in this turn */
+    struct pollset_item *next;     /* the ready item whose callback runs next */
+    bool coarse;                   /* epoll_pwait2() is unavailable, so timeouts are in ms */
 };
 
 void pollset_init(struct pollset *p);
-void pollset_deinit(struct pollset *p); /* nothing is in it any more */
+void pollset_deinit(struct pollset *p); /* the set must be empty */
 
-/* From the next wait on. `tell` may be NULL. A socket begins with ZMQ_POLLIN. */
+/* Adds a ZeroMQ socket, initially for ZMQ_POLLIN, from the next wait on. `on_ready` may be NULL. */
 void pollset_add(struct pollset *p, struct pollset_item *i, void *socket, pollset_told *tell,
                  void *arg);
 /* An actor's pipe, on which it receives jobs and sends reports. It is queried before every wait, so a send needs no
  * pollset_touch(). */
 void pollset_add_pipe(struct pollset *p, struct pollset_item *i, void *socket);
+/* Initially for ZMQ_POLLIN. */
 void pollset_add_fd(struct pollset *p, struct pollset_item *i, int fd, pollset_told *tell,
-                    void *arg);              /* to be read */
-void pollset_remove(struct pollset_item *i); /* fine when it is in none */
+                    void *arg);
+void pollset_remove(struct pollset_item *i); /* does nothing if the item is in no set */
 
-/* What a descriptor tells: ZMQ_POLLIN, ZMQ_POLLOUT, both, or 0: nothing, not even that its other end is gone. Fine when
- * it is in no set. */
+/* Sets the events of a descriptor: ZMQ_POLLIN, ZMQ_POLLOUT, both, or 0, which also suppresses hangups. Does nothing
+ * if the item is in no set. */
 void pollset_want(struct pollset_item *i, short events);
 
-/* Whether to wait for a place to send on a socket, too. Fine when it is in no set. */
+/* Sets whether to also wait for a socket to become writable. Does nothing if the item is in no set. */
 void pollset_want_out(struct pollset_item *i, bool out);
 
-/* To be called after a send on an item's socket: what else came in then is not told again. Fine when it is in no
- * set. */
+/* Call after sending on the item's socket: a send can consume the descriptor's notification of incoming messages.
+ * Does nothing if the item is in no set. */
 void pollset_touch(struct pollset_item *i);
-/* It was just found to have nothing: it needs not be asked again before its descriptor tells. */
+/* Call when the socket was just found empty. It is then not queried until its descriptor signals. */
 void pollset_rest(struct pollset_item *i);
 
-/* Waits until something is ready or until_us comes. It may return early with nothing. */
+/* Waits until an item is ready or until `until_us`. It may return early with no item ready. */
 void pollset_wait(struct pollset *p, kith_time until_us);
 
-static inline short pollset_ready(const struct pollset_item *i) /* of the last wait; 0: nothing */
+/* The events of the last wait, or 0. */
+static inline short pollset_ready(const struct pollset_item *i)
 {
     return i->state;
 }

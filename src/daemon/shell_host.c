@@ -53,7 +53,7 @@ uint64_t shell_host_disk(const char *dir)
 
 const char *shell_host_remote_filesystem(const char *dir)
 {
-    /* statfs(2); linux/magic.h has not all of them. */
+    /* Magic numbers from statfs(2); linux/magic.h lacks some of them. */
     static const struct {
         uint32_t type;
         const char *name;
@@ -114,8 +114,8 @@ uint32_t shell_host_addresses(const struct bytes **ret, struct arena *mem)
     return n;
 }
 
-/* The beginning of a small file of /proc; empty when it cannot be read. The file stays open in *fd, which saves
- * a path lookup in each sample. */
+/* Reads the start of a file in /proc; `text` is empty on error. The file stays open in *fd, which saves a path
+ * lookup in each sample. */
 static void read_start(int *fd, const char *path, char *text, size_t room)
 {
     if (*fd <= 0)
@@ -129,7 +129,7 @@ static uint16_t permille(uint64_t part, uint64_t all)
     return (uint16_t)(all == 0 || part > all ? 0 : part * 1000 / all);
 }
 
-/* Idle and waiting for disks is not busy; guests are counted in user already. */
+/* Idle and iowait do not count as busy. Guest time is already included in user time. */
 static uint16_t sample_cpu(struct host_sampler *s)
 {
     char text[512];

@@ -8,23 +8,23 @@
 #include "core/wire/event.h"
 #include "lib/base/arena.h"
 
-struct resources shell_host_capacity(const char *data_dir); /* what cannot be found out is 0 */
+struct resources shell_host_capacity(const char *data_dir); /* unknown values are 0 */
 
-/* All of the disk that a folder is on, used or not; 0: it cannot be found out. */
+/* Returns the total size of the file system that contains `dir`, or 0 on error. */
 uint64_t shell_host_disk(const char *dir);
 
-/* The file system below `dir` when other hosts may have it too, such as "NFS": what is mapped and locked there may be
- * damaged. NULL: it is of this host alone. */
+/* Returns the name of the file system of `dir`, such as "NFS", if it is a network file system; else NULL.
+ * Memory-mapped and locked files can be corrupted there. */
 const char *shell_host_remote_filesystem(const char *dir);
 
-/* Every IP address of its interfaces, as text; returns how many. What cannot be found out is 0. */
+/* Lists the IP addresses of all interfaces as text. Returns their number, or 0 on error. */
 uint32_t shell_host_addresses(const struct bytes **ret, struct arena *mem);
 
 /* Samples the whole host from /proc, and how long the calling thread waits for a CPU. */
-struct host_sampler {     /* a zeroed one is valid: the first sample tells of the time since boot */
-    uint64_t busy, total; /* ticks, at the last sample */
-    uint64_t waited_ns, slices;                        /* of the thread, at the last sample */
-    uint64_t cpus;                                     /* online; 0: not asked yet */
+struct host_sampler {           /* valid when zeroed; the first sample covers the time since boot */
+    uint64_t busy, total;       /* ticks, at the last sample */
+    uint64_t waited_ns, slices; /* of the thread, at the last sample */
+    uint64_t cpus;              /* online CPUs; 0 until first needed */
     int stat_fd, meminfo_fd, loadavg_fd, schedstat_fd; /* open if positive */
 };
 struct event_sample shell_host_sample(struct host_sampler *s);

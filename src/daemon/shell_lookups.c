@@ -9,8 +9,8 @@ struct lookups {
     zsock_t *pipe, *onward;
     struct lookup_file *file;
     uint64_t taken;
-    bool behind; /* something could not be written: nothing counts until all is told again */
-    bool said;   /* in the log, until it works again */
+    bool behind; /* a write failed: drop updates until the next full update */
+    bool said;   /* the failure was logged; reset on recovery */
 };
 
 static void fail(struct lookups *l, int error)
@@ -23,7 +23,8 @@ static void fail(struct lookups *l, int error)
     mail_send(l->pipe, report_new(EVENT_LOOKUP_FAILED));
 }
 
-/* Most of all when another version of kithd ran here: its readers need the new libkith. */
+/* Also warns if the previous file was unusable. If it was from another version of kithd, its readers need the new
+ * libkith. */
 static int begin(struct lookups *l)
 {
     int r = lookup_file_begin(l->file);
@@ -57,7 +58,7 @@ static int apply(struct lookups *l, const struct effect_lookup *e)
     return r;
 }
 
-/* False: it is not in the file. */
+/* Returns true if an update was written. A job without effects is a heartbeat. */
 static bool take(struct lookups *l, const struct job *j)
 {
     if (j->effects.count == 0) {
@@ -79,7 +80,7 @@ static bool take(struct lookups *l, const struct job *j)
     return r == 0;
 }
 
-/* From now on beats need not come by mail, until something else does. */
+/* Once all jobs are done, shell_lookups_heartbeat() can bypass this thread. */
 static void tell_done(struct lookups *l)
 {
     l->taken++;
@@ -87,7 +88,7 @@ static void tell_done(struct lookups *l)
         atomic_store_explicit(&l->of->done, l->taken, memory_order_release);
 }
 
-/* Beats say nothing to others: they read the file's age. */
+/* Heartbeats are not forwarded, because the receiver reads the file's age itself. */
 static void pass_on(struct lookups *l, struct job *j, bool written)
 {
     if (l->onward != NULL && written)

@@ -15,27 +15,26 @@
 #include <czmq.h>
 #include <stdatomic.h>
 
-/* How often the loop says that all is well: readers' age is never more than this, and what waits in the queue,
- * while the daemon works. */
+/* The heartbeat interval. While the daemon works, the age that readers see is at most this plus the queueing delay. */
 #define LOOKUPS_BEAT_US    (400 * KITH_MS)
-#define LOOKUPS_BEAT_EARLY (250 * KITH_MS) /* so much earlier if something else wakes the loop */
+#define LOOKUPS_BEAT_EARLY (250 * KITH_MS) /* allowed advance if the loop is awake anyway */
 
-struct shell_lookups { /* used until the actor has ended */
+struct shell_lookups { /* must outlive the actor */
     struct lookup_file *file;
-    zsock_t *onward; /* jobs go there when they are done, with who owns them; NULL: nowhere */
+    zsock_t *onward; /* receives written jobs and their ownership; may be NULL */
     zactor_t *actor;
-    uint64_t given;            /* mails to the actor */
-    atomic_uint_fast64_t done; /* of these, while the file has all that they said */
+    uint64_t given;            /* number of jobs sent to the actor */
+    atomic_uint_fast64_t done; /* number of jobs applied; stops while the file is out of date */
 };
 
-/* The first two are set; the rest is zeroed. */
+/* Starts the actor. The caller sets `file` and `onward`, and zeroes the other fields. */
 void shell_lookups_begin(struct shell_lookups *l);
 
 struct job;
-void shell_lookups_give(struct shell_lookups *l,
-                        struct job *j); /* of an EFFECT_LOOKUP; takes it over */
-/* The peer's thread is alive, and has told all that it knows up to now. While the actor has nothing to do it sleeps
- * on: the file's age is set from here. */
+/* Takes ownership of an EFFECT_LOOKUP job. */
+void shell_lookups_give(struct shell_lookups *l, struct job *j);
+/* Records that the peer's thread is alive and has sent all updates so far. If the actor is idle, this writes the
+ * heartbeat directly instead of waking it. */
 void shell_lookups_beat(struct shell_lookups *l);
 
 #endif

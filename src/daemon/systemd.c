@@ -14,7 +14,8 @@
 
 /* ---- notifications ---- */
 
-/* The watchdog's time, if it is meant for this process. systemd asks for a sign after half of it. */
+/* Returns half of the watchdog timeout, the ping interval that systemd recommends, or 0 if this process has no
+ * watchdog. */
 static kith_time watchdog_us(void)
 {
     const char *time = getenv("WATCHDOG_USEC"), *pid = getenv("WATCHDOG_PID");
@@ -32,7 +33,7 @@ static int connect_to(const char *path)
     if (len < 2 || len >= sizeof(to.sun_path))
         return -1;
     memcpy(to.sun_path, path, len);
-    if (path[0] == '@') /* an abstract one */
+    if (path[0] == '@') /* abstract socket */
         to.sun_path[0] = '\0';
     int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 
@@ -59,7 +60,7 @@ void notify_close(struct notify *n)
     n->fd = -1;
 }
 
-/* Never waits: a daemon does not stand still because its supervisor does. */
+/* Never blocks, so that a stalled systemd cannot stall the daemon. */
 static void tell(const struct notify *n, const char *state)
 {
     if (n->fd >= 0)
@@ -105,7 +106,7 @@ bool system_says_stopping(const char *program)
     return is_stopping;
 }
 
-/* Run level 0 or 6, as init(8) writes it down. */
+/* Whether init(8) has recorded run level 0 or 6. */
 static bool runlevel_says_so(void)
 {
     struct utmpx asked = {.ut_type = RUN_LVL};

@@ -13,18 +13,18 @@
  */
 
 struct notify {
-    int fd;             /* to systemd; -1: nobody asked */
-    kith_time every_us; /* the watchdog hears so often; 0: there is none */
+    int fd;             /* socket to systemd, or -1 */
+    kith_time every_us; /* interval of watchdog pings; 0 without a watchdog */
     kith_time next_us;
     bool stopping;
 };
 
-/* Reads what systemd put into the environment. */
+/* Reads NOTIFY_SOCKET and the watchdog settings from the environment. */
 void notify_open(struct notify *n);
 void notify_close(struct notify *n);
 
 void notify_ready(const struct notify *n);
-/* From now on notify_turns() extends systemd's stop timeout, because grace periods may be longer. */
+/* From now on notify_keepalive() extends systemd's stop timeout, because grace periods may be longer. */
 void notify_ends(struct notify *n);
 /* Called at least twice a second by the thread that is watched. */
 void notify_turns(struct notify *n, kith_time now_us);
@@ -36,11 +36,11 @@ void notify_turns(struct notify *n, kith_time now_us);
  * `systemctl is-system-running`, and checks the run level on hosts without systemd.
  */
 
-#define SYSTEM_DOWN_TIMEOUT (10 * KITH_SEC) /* a machine that goes down has much to do */
+#define SYSTEM_DOWN_TIMEOUT (10 * KITH_SEC) /* a host is busy while it shuts down */
 
 bool system_is_going_down(void);
 
-/* Whether this program, which is looked for as the shell does, says "stopping". */
+/* Whether `PROGRAM is-system-running` prints "stopping". The program is searched for in PATH. */
 bool system_says_stopping(const char *program);
 
 #endif

@@ -2,7 +2,8 @@
 #include <stdio.h>
 #include <sys/mman.h>
 
-/* Code alone: what cannot be written besides may have been, before it was closed (RELRO), and would be lost. */
+/* Only executable mappings are released. Other read-only mappings may have been modified before they were protected
+ * (RELRO), and would lose those changes. */
 void text_pages_give_up(void)
 {
     char line[512], rights[5], path;

@@ -6,7 +6,7 @@
  * needed again comes back from the kernel's page cache.
  */
 
-/* Gives up all pages of code that this process has mapped. Takes some tenths of a millisecond. */
+/* Releases all code pages that this process has mapped. Takes a few tenths of a millisecond. */
 void text_pages_give_up(void);
 
 #endif

@@ -7,17 +7,17 @@
 #define TIMES_BUCKETS 14
 
 struct times {
-    uint64_t buckets[TIMES_BUCKETS]; /* each alone; the last: longer than all bounds */
+    uint64_t buckets[TIMES_BUCKETS]; /* not cumulative; the last is the overflow bucket */
     kith_time sum_us;
 };
 
 extern const kith_time times_bounds_us[TIMES_BUCKETS - 1];
 
 void times_add(struct times *t, kith_time took_us);
-void times_add_n(struct times *t, kith_time took_us,
-                 uint64_t n); /* n requests that took so long each */
+/* N requests of the same duration. */
+void times_add_n(struct times *t, kith_time took_us, uint64_t n);
 
-/* As a histogram of Prometheus' text format, in seconds. */
+/* Appends a histogram in Prometheus text format, in seconds. */
 void times_write(struct buf *out, const char *name, const char *help, const struct times *t);
 
 #endif

@@ -5,15 +5,15 @@
 #include "lib/os/log.h"
 #include <sys/stat.h>
 
-#define BATCH_MAX   256            /* jobs in one commit: what came later waits for the next */
-#define BATCH_BYTES (4u << 20)     /* and what they hold, about */
-#define FOLD_RETRY  (1 * KITH_SEC) /* after it failed */
+#define BATCH_MAX   256            /* jobs in one commit */
+#define BATCH_BYTES (4u << 20)     /* approximate limit on the bytes in one commit */
+#define FOLD_RETRY  (1 * KITH_SEC) /* delay after a failed checkpoint */
 
 enum order { ORDER_FOLD = 1, ORDER_FOLD_AND_COPY };
 
 struct operator_dir {
     struct store *store;
-    struct bytes path; /* of the copy; the writer's, which leaves it alone meanwhile */
+    struct bytes path; /* of the backup; owned by the writer, and constant during a backup */
 };
 
 struct writer {
@@ -21,20 +21,21 @@ struct writer {
     struct store *store;
     zactor_t *folder;
     struct operator_dir orders;
-    struct job *copy; /* a backup that is wanted; NULL: none */
-    bool copying;     /* the fold under way ends with it */
+    struct job *copy; /* the pending backup, or NULL */
+    bool copying;     /* the running checkpoint is followed by the backup */
     bool folding;
-    kith_time fold_after_us; /* not before */
-    bool fold_said;          /* that folding fails: once, until it works again */
-    bool failed;             /* everything is dropped until the mark */
-    bool said;               /* that the disk fails: once, until it works again */
+    kith_time fold_after_us; /* earliest retry after a failure */
+    bool fold_said;          /* reset when a checkpoint succeeds */
+    bool failed;             /* batches are dropped until the marker from writer_resume() */
+    bool said;               /* reset when a commit succeeds */
     struct job *jobs[BATCH_MAX];
     size_t count, bytes;
 };
 
-/* ---- the folder: a thread of its own, so that no answer waits for a fold ---- */
+/* ---- the checkpointer: a separate thread, so that no response waits for a checkpoint ---- */
 
-/* A message of one byte is an order; the answer is its problem and the reason. Anything else ends it. */
+/* Each one-byte message is a command. The reply has the error codes of the checkpoint and the backup, then the error
+ * text. Any other message stops the thread. */
 static void folder(zsock_t *pipe, void *arg)
 {
     struct operator_dir *f = arg;
@@ -65,7 +66,7 @@ static void begin_fold(struct writer *w)
     bool wanted = store_wants_fold(w->store) || w->copy != NULL;
     if (w->folding || !wanted || (w->copy == NULL && clock_now_us() < w->fold_after_us))
         return;
-    /* What an earlier attempt left is taken over first: a copy needs all that was written until now. */
+    /* A backup needs all writes so far, so a log that an earlier attempt left sealed is checkpointed first. */
     uint8_t order =
         w->copy != NULL && !store_has_sealed(w->store) ? ORDER_FOLD_AND_COPY : ORDER_FOLD;
     w->copying = order == ORDER_FOLD_AND_COPY;
@@ -130,7 +131,7 @@ static void commit(struct writer *w)
     const struct effect_store *batches[BATCH_MAX];
     if (w->count == 0)
         return;
-    while (store_is_behind(w->store) && w->folding) /* a disk that cannot follow sets the pace */
+    while (store_is_behind(w->store) && w->folding) /* backpressure from a slow disk */
         end_fold(w);
     for (size_t i = 0; i < w->count; i++)
         batches[i] = &w->jobs[i]->effects.items[0].store;
@@ -158,7 +159,7 @@ static size_t bytes_of_job(const struct job *j)
     return bytes;
 }
 
-/* One at a time: whoever asks for another meanwhile is told so. */
+/* Only one backup runs at a time; a second request fails immediately. */
 static void take_backup(struct writer *w, struct job *j)
 {
     struct job *other = w->copy;
@@ -179,7 +180,7 @@ static void take(struct writer *w, struct job *j)
         take_backup(w, j);
         return;
     }
-    if (j->effects.count == 0) { /* the mark */
+    if (j->effects.count == 0) { /* the marker from writer_resume() */
         commit(w);
         w->failed = false;
         job_free(j);
@@ -216,7 +217,7 @@ static void actor(zsock_t *pipe, void *arg)
     w->orders.store = arg;
     w->folder = zactor_new(folder, &w->orders);
     zsock_signal(pipe, 0);
-    begin_fold(w); /* of what an earlier run left */
+    begin_fold(w); /* for any log left by the previous run */
     while (!end) {
         wait_for_work(w);
         for (struct job *j; (j = mail_receive(pipe, &end)) != NULL;)

@@ -3,7 +3,7 @@
 /* This host's time zones, from Debian's tzdata in /usr/share/zoneinfo. */
 #include "daemon/actor_message.h"
 
-/* The report that answers EFFECT_READ_ZONE: without data when there is no such zone. */
+/* Returns the report for an EFFECT_READ_ZONE, owned by the caller. Its data is empty if there is no such zone. */
 struct report *zoneinfo_read(struct bytes name);
 
 #endif

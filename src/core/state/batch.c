@@ -6,10 +6,10 @@
 
 #include <string.h>
 
-/* A local row between its writing and the news that it is on disk. */
+/* A local row, kept from its write until the store confirms it. */
 struct local {
     TREE_ENTRY(local) by_name;
-    uint64_t token; /* batch it went into; 0: it is still to go */
+    uint64_t token; /* of its batch; 0 if it is in no batch yet */
     struct bytes name, value;
     uint8_t bytes[];
 };
@@ -67,7 +67,7 @@ void batch_replaced(struct batch *b, struct content *c)
 {
     struct marked *x = marks_renew(&b->marks, c, /* dropped= */ false);
 
-    marks_remove(&b->marks, MARK_PUSH, x); /* if somebody else's row won, that one tells it */
+    marks_remove(&b->marks, MARK_PUSH, x); /* if a remote row won, its origin pushes it */
 }
 
 /* ---- store ---- */
@@ -203,7 +203,7 @@ void batch_clear_push(struct batch *b)
     b->pushed = b->looked_at = 0;
 }
 
-/* A row that is written again leaves the list and joins it at the end. */
+/* A rewritten row moves to the end of the push list, so the cursor reaches it again. */
 size_t batch_take_unsigned(struct batch *b, struct content **ret, size_t max)
 {
     const struct mark_list *list = &b->marks.lists[MARK_PUSH];
@@ -218,7 +218,7 @@ size_t batch_take_unsigned(struct batch *b, struct content **ret, size_t max)
     return n;
 }
 
-/* As many as go into one payload; `pushed` moves behind them. */
+/* Takes as many rows as fit in one payload, and advances `push_cursor` past them. */
 static struct rows next_rows(struct batch *b, struct arena *mem)
 {
     const struct mark_list *list = &b->marks.lists[MARK_PUSH];
@@ -232,7 +232,7 @@ static struct rows next_rows(struct batch *b, struct arena *mem)
 
         if (!x)
             continue;
-        bytes += content_record(x->content).len + 5; /* with its MessagePack head */
+        bytes += content_record(x->content).len + 5; /* including the MessagePack header */
         if (rows.records_n > 0 && bytes > PUSH_BYTES)
             break;
         records[rows.records_n++] = content_record(x->content);
@@ -247,7 +247,7 @@ bool batch_take_push(struct batch *b, struct buf *ret)
 
     buf_reset(ret);
     if (list->count == 0)
-        return false; /* nearly every step */
+        return false; /* the common case */
     struct rows rows = next_rows(b, &mem);
     if (rows.records_n > 0)
         rows_encode(ret, &rows);

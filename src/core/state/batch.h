@@ -10,44 +10,46 @@
 #include "core/state/marks.h"
 
 #define BATCH_RETRY KITH_SEC
-/* Bytes of records in one push, unless a single record is larger: small enough that a frame of
- * membership waits behind it for well under a millisecond. */
+/* Maximum bytes of records in one push, unless a single record is larger. A push of this size delays a membership
+ * frame by well under a millisecond. */
 #define PUSH_BYTES 65536u
 
 TREE_HEAD(local_tree, local);
 
 struct batch {
-    uint64_t token;     /* of the batch being gathered, from 1 */
-    uint64_t stored;    /* batches up to this one are on disk */
-    struct marks marks; /* rows to store (of dropped ones, to delete), to push, and changed ones */
-    size_t pushed;      /* of those to push: already handed out */
-    size_t looked_at;   /* of these: by batch_take_unsigned() */
-    struct local_tree locals; /* local rows until they are known to be stored */
-    bool fresh;               /* something new since the last batch, not only what failed */
-    bool failed;              /* what failed waits to be stored again */
+    uint64_t token;           /* of the batch being collected; starts at 1 */
+    uint64_t stored;          /* batches up to this token are on disk */
+    struct marks marks;       /* rows to store, to push, or to report as changed */
+    size_t pushed;            /* index of the next row to send in the push list */
+    size_t looked_at;         /* index of the next row to sign in the push list */
+    struct local_tree locals; /* local rows that are not yet on disk */
+    bool fresh;               /* there are new writes since the last batch */
+    bool failed;              /* a failed batch is waiting for its retry */
     kith_time retry_wall_us;
 };
 
 void batch_init(struct batch *b);
 void batch_deinit(struct batch *b);
 
-/* c is to be stored; `dropped`: its stored copy deleted. */
+/* Queues the row for storage or, if `dropped`, for deletion from disk. */
 void batch_store(struct batch *b, struct content *c, bool dropped);
+/* Queues a copy of a local (unreplicated) row. An empty value deletes the row. */
 void batch_local(struct batch *b, struct bytes name, struct bytes value);
-/* c took the place of another row of its key, which is told to nobody any more. */
+/* Call when `c` has replaced another version of its row. Cancels any pending push of the old version. */
 void batch_replaced(struct batch *b, struct content *c);
 
 bool batch_take(struct batch *b, kith_time wall_us, struct effects *out);
 bool batch_take_push(struct batch *b, struct buf *ret);
 void batch_clear_push(struct batch *b);
-/* Rows of own tables that were written here since the last call, `max` at most. Returns how many. */
+/* Takes up to `max` locally written rows that still need a signature. Returns their number. */
 size_t batch_take_unsigned(struct batch *b, struct content **ret, size_t max);
 void batch_stored(struct batch *b, uint64_t token);
-/* The batch that has to be on disk for this row to be; 0: it is there. */
+/* Returns the token of the batch that stores this row, or 0 if the row is on disk. */
 uint64_t batch_of(const struct batch *b, const struct content *c);
-/* The newest batch that is not on disk yet, the one being gathered included; 0: all is. */
+/* Returns the token of the newest batch that is not on disk, including the batch being collected; 0 if there is
+ * none. */
 uint64_t batch_unstored(const struct batch *b);
-uint64_t batch_behind(const struct batch *b); /* how many these are */
+uint64_t batch_behind(const struct batch *b); /* number of batches not yet on disk */
 void batch_failed(struct batch *b, uint64_t token, kith_time wall_us);
 kith_time batch_deadline_wall(const struct batch *b);
 

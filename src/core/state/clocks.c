@@ -15,7 +15,7 @@ static struct clock_seen *place_for(struct clocks *c, const struct ulid *node)
     return c->count < CLOCKS_MAX ? &c->seen[c->count++] : oldest;
 }
 
-/* So far from any real time that only a mistake gets there; keeps the arithmetic in range. */
+/* Larger readings can only be errors. Ignoring them keeps the arithmetic in range. */
 #define FAR_MS (INT64_MAX / KITH_MS / 4)
 
 static bool is_fresh(const struct clock_seen *s, kith_time own_wall_us)
@@ -25,8 +25,8 @@ static bool is_fresh(const struct clock_seen *s, kith_time own_wall_us)
     return age >= 0 && age <= CLOCKS_FRESH;
 }
 
-/* In the order of how far this clock is ahead of theirs, every list has more than half of it from (n - 1) / 2 on, and
- * up to n / 2. */
+/* Computes the median skew. In the sorted offsets, the elements from index (n - 1) / 2 onwards are a majority, and
+ * so are those up to index n / 2. */
 static void judge(struct clocks *c, kith_time own_wall_us)
 {
     kith_time ahead[CLOCKS_MAX];
@@ -66,7 +66,7 @@ void clocks_saw(struct clocks *c, const struct ulid *node, int64_t their_wall_ms
     };
     off_us = own_wall_us - their_wall_ms * KITH_MS;
     if (c->off_us != 0 || off_us > HLC_MAX_AHEAD || off_us < -HLC_MAX_AHEAD)
-        judge(c, own_wall_us); /* else, as nearly always, there is nothing to judge */
+        judge(c, own_wall_us); /* rare: usually there is no skew */
 }
 
 kith_time clocks_off(const struct clocks *c)
@@ -84,7 +84,8 @@ bool clocks_sure(const struct clocks *c)
     return c->heard > 1;
 }
 
-/* Counts those heard of lately, and of them those that this clock is ahead of and behind by too much. */
+/* Returns the number of fresh samples. *ret_ahead and *ret_behind count the samples for which this clock is more
+ * than HLC_MAX_AHEAD ahead or behind. */
 static size_t count_fresh(const struct clocks *c, kith_time own_wall_us, size_t *ret_ahead,
                           size_t *ret_behind)
 {

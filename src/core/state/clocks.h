@@ -9,37 +9,38 @@
 #include "lib/base/time.h"
 #include "lib/base/ulid.h"
 
-/* Peers remembered; the one heard of longest ago gives way. More than anybody's observers. */
+/* Maximum number of peers with a sample; the oldest sample is evicted. It exceeds the number of observers of any
+ * host. */
 #define CLOCKS_MAX 32
-/* What was heard longer ago, by its own clock, is no evidence: one of the two was set since. */
+/* Older samples, by the local clock, are ignored: either clock may have been set since. */
 #define CLOCKS_FRESH (10 * KITH_SEC)
 
 struct clock_seen {
     struct ulid node;
-    kith_time own_wall_us, their_wall_us; /* at the same moment, less the time on the way */
+    kith_time own_wall_us, their_wall_us; /* simultaneous readings, apart from network delay */
     uint64_t order;
 };
 
-struct clocks { /* a zeroed one is valid and empty */
+struct clocks { /* valid and empty when zeroed */
     struct clock_seen seen[CLOCKS_MAX];
     size_t count;
     uint64_t order;
-    kith_time off_us; /* see clocks_off() */
-    size_t heard;     /* of so many lately, when that was judged */
+    kith_time off_us; /* see clocks_skew() */
+    size_t heard;     /* number of fresh samples that `skew_us` is based on */
 };
 
 void clocks_saw(struct clocks *c, const struct ulid *node, int64_t their_wall_ms,
                 kith_time own_wall_us);
-/* How far this clock is ahead of more than half of those heard of lately, at least; negative: behind. 0: by no more
- * than HLC_MAX_AHEAD. As of the last clocks_saw(). */
+/* Returns a lower bound on how far this clock is ahead of a majority of the fresh samples; negative if it is behind,
+ * and 0 if the skew is within HLC_MAX_AHEAD. Updated only by clocks_add_sample(). */
 kith_time clocks_off(const struct clocks *c);
-/* What is to be added to this clock for the time that most others have; 0 unless it is behind that. */
+/* Returns how far this clock is behind the majority, or 0 if it is not behind. */
 kith_time clocks_late(const struct clocks *c);
-/* And two at least say so: of two hosts nobody knows whose clock is wrong. */
+/* Whether the skew is based on at least two peers. With only two hosts, either clock could be the wrong one. */
 bool clocks_sure(const struct clocks *c);
-/* Ahead of more than half of those heard of lately by more than HLC_MAX_AHEAD. */
+/* Whether this clock is more than HLC_MAX_AHEAD ahead of a majority of the fresh samples. */
 bool clocks_ahead(const struct clocks *c, kith_time own_wall_us);
-/* Within HLC_MAX_AHEAD, either way, of more than half of those heard of lately: it is right. */
+/* Whether this clock is within HLC_MAX_AHEAD of a majority of the fresh samples, and so counts as correct. */
 bool clocks_agree(const struct clocks *c, kith_time own_wall_us);
 
 #endif

@@ -24,7 +24,7 @@ static bool is_kept(const struct conflicts *c, const struct row *loser)
     return false;
 }
 
-/* A stored one: when it was kept, then the record. */
+/* The inverse of conflicts_read_value(). */
 static void put_value(struct buf *out, const struct row *loser, int64_t kept_ms)
 {
     buf_append(out, &kept_ms, sizeof(kept_ms));
@@ -40,7 +40,7 @@ bool conflicts_read_value(struct bytes value, struct bytes *ret_record, int64_t 
     return *ret_kept_ms >= 0 && *ret_kept_ms < INT64_MAX / KITH_MS / 2;
 }
 
-/* value.len 0: it is deleted. */
+/* An empty value deletes the stored conflict. */
 static void store(struct batch *b, const struct row *row, struct bytes value)
 {
     struct buf name = {0};
@@ -58,7 +58,7 @@ static void drop_oldest(struct conflicts *c, struct table *t, struct batch *b)
     table_keep_readable(t, content_of(oldest));
 }
 
-/* Newest first. */
+/* Keeps the list sorted, newest first. */
 static void insert(struct conflicts *c, const struct row *loser, int64_t kept_ms)
 {
     size_t at = 0;

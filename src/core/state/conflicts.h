@@ -8,24 +8,24 @@
 #include "core/state/batch.h"
 #include "core/state/table.h"
 
-#define CONFLICTS_PREFIX                                                                           \
-    "conflict/" /* of the local rows' names; the record's hash in hex follows */
+/* The name of a conflict's local row is this prefix and the record's hash in hex. */
+#define CONFLICTS_PREFIX "conflict/"
 
-struct conflicts { /* a zeroed one is valid and empty */
+struct conflicts { /* valid and empty when zeroed */
     struct conflict *items;
     size_t count;
 };
 
 void conflicts_deinit(struct conflicts *c);
-/* Keeps a copy; one that is kept already is not kept twice. What gives way goes to t's morgue. */
+/* Stores a copy of `loser`, unless it is already stored. An evicted conflict goes to the deferred-free list of `t`. */
 void conflicts_keep(struct conflicts *c, struct table *t, struct batch *b, const struct row *loser,
                     int64_t now_ms);
-/* From a stored local row. */
+/* Adds a conflict that was read from the store. */
 void conflicts_load(struct conflicts *c, const struct row *loser, int64_t kept_ms);
-/* Drops those that were kept before this time. */
+/* Drops the conflicts that were recorded before `before_ms`. */
 void conflicts_end(struct conflicts *c, struct table *t, struct batch *b, int64_t before_ms);
 
-/* Of a stored one: when it was kept, then the record. False: no such value. */
+/* Parses a stored conflict: the time when it was recorded, followed by the record. Returns false if it is malformed. */
 bool conflicts_read_value(struct bytes value, struct bytes *ret_record, int64_t *ret_kept_ms);
 
 #endif

@@ -11,10 +11,10 @@
 
 #define PLACES_MIN 1024u
 
-/* A content that has its row with it, and that others can find if it has a home. */
+/* A content in expanded form. `pool` is NULL unless the content is shared. */
 struct whole {
     struct contents *home;
-    struct whole *twin; /* the next in its place there */
+    struct whole *twin; /* next in the hash bucket */
     uint32_t references;
     struct row row;
     struct content content;
@@ -48,7 +48,7 @@ void contents_free(struct contents *all)
 {
     if (!all)
         return;
-    assert(all->count == 0); /* whoever shares goes first */
+    assert(all->count == 0); /* the sharing states must be freed first */
     mem_free(all->places);
     mem_free(all);
 }
@@ -119,7 +119,7 @@ struct content *content_find(struct contents *shared, struct bytes record)
     return shared ? find(shared, hash64(record), record) : NULL;
 }
 
-/* ---- making and freeing ---- */
+/* ---- allocation ---- */
 
 size_t content_storage_key(uint8_t *out, enum table_id table, struct bytes ns, struct bytes key)
 {
@@ -139,7 +139,7 @@ uint64_t content_key_hash(enum table_id table, struct bytes ns, struct bytes key
     return hash64(bytes_of(bytes, content_storage_key(bytes, table, ns, key)));
 }
 
-/* Where the reader's block is noted: behind the record, in rows of table member alone. */
+/* Offset of the pointer to the decoded row. It follows the record, and only member rows have it. */
 static size_t made_at(size_t record_len)
 {
     size_t end = offsetof(struct content, bytes) + record_len;
@@ -163,7 +163,7 @@ static void fill(struct content *c, const struct row *row)
     c->tombstone = (row->flags & ROW_TOMBSTONE) != 0;
 }
 
-/* The same place in a copy of the record. */
+/* Returns the same range within a copy of the record. */
 static struct bytes moved(struct bytes view, const uint8_t *from, const uint8_t *to)
 {
     if (view.len == 0)
@@ -212,7 +212,7 @@ static struct content *share(struct contents *all, const struct row *row)
     return c;
 }
 
-/* Where a part of a record begins; UINT8_MAX + 1: too far away to be noted. */
+/* Returns the offset of `part` in the record, or UINT8_MAX + 1 if the offset does not fit in a byte. */
 static size_t offset_in(const struct row *row, struct bytes part)
 {
     if (part.len == 0)
@@ -221,7 +221,7 @@ static size_t offset_in(const struct row *row, struct bytes part)
     return at <= UINT8_MAX ? at : UINT8_MAX + 1;
 }
 
-/* Nearly every record: its parts begin early, as we write them, and are not large. */
+/* Whether the lengths and offsets fit the compact form. This holds for nearly every record that Kith encodes. */
 static bool is_compact(const struct row *row)
 {
     return row->record.len <= UINT16_MAX && row->key.len <= UINT8_MAX &&
@@ -258,7 +258,7 @@ struct content *content_reference(struct content *c)
         assert(whole_of(c)->references < UINT32_MAX);
         whole_of(c)->references++;
     } else {
-        assert(c->references < UINT16_MAX); /* lists of one state, and what reads them */
+        assert(c->references < UINT16_MAX); /* only one state and its readers hold references */
         c->references++;
     }
     return c;

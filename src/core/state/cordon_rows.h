@@ -15,9 +15,10 @@ bool drained_is(const struct state *s, const struct ulid *node);
 /* After too many failures a host gets a row of table alert, whose key is this prefix and the host's id. */
 #define RESTING_PREFIX "rest/"
 
-/* By the row of that key, in ms since 1970; 0: there is none. *ret_ended: a person ended it, then. */
+/* Returns the end of the quarantine with this row key, in ms since 1970, or 0 if there is no row. *ret_ended is true
+ * if a user lifted the quarantine at that time. */
 int64_t resting_until(const struct state *s, struct bytes key, bool *ret_ended);
-/* The same of a host that rests still, else 0. */
+/* Returns the end of the host's quarantine, or 0 if the host is not quarantined at `now_ms`. */
 int64_t resting_is(const struct state *s, const struct ulid *node, int64_t now_ms);
 
 #endif

@@ -14,10 +14,10 @@ static uint64_t hash_of(const void *element)
 
 static const struct sorted_list_rule rule = {.number = hash_of, .order = key_hash_of};
 
+/* Returns the position of the key-hash bits that select a child of a node at this depth. */
 static uint32_t shift_of(uint32_t depth)
 {
-    return 64 - DIGEST_BITS -
-           DIGEST_BITS * depth; /* of the bits that choose among a node's children */
+    return 64 - DIGEST_BITS - DIGEST_BITS * depth;
 }
 
 uint64_t digest_child(uint32_t depth, uint64_t prefix, uint32_t i)
@@ -99,7 +99,7 @@ struct digest_item *digest_at(const struct digest_walk *walk)
     return sorted_list_at(&walk->digest->rows, walk->place);
 }
 
-/* The place behind the last row of a node. */
+/* Returns the list position after the last row whose key hash is at most `last`. */
 static struct sorted_list_place end_of(const struct digest *d, uint64_t last)
 {
     if (last < UINT64_MAX) {

@@ -1,15 +1,15 @@
 #ifndef KITH_STATE_DIGEST_H
 #define KITH_STATE_DIGEST_H
 /*
- * The digest tree, with which two peers find the rows that differ in O(differences x log size).
+ * The digest tree, a Merkle tree with which two peers find the rows that differ in O(differences x log size).
  *
  * The tree is over the hash of a row's key, four bits per level. A node is identified by its depth (0: all rows, 16:
  * one key hash) and its prefix (the smallest key hash in it). Its digest is the XOR of its rows' hashes. That depends
  * only on the rows, so any peer can be asked for any node.
  *
- * The tree is stored as a list of the rows by key hash, in sheets that each carry the XOR of their rows
- * (lib/base/sorted_list.h). Adding and removing cost O(log n), a node's digest costs one step for each sheet in it, and
- * the digest of all rows costs nothing.
+ * The tree is stored as a list of the rows by key hash, in chunks that each carry the XOR of their rows
+ * (lib/base/sorted_list.h). Adding and removing cost O(log n), a node's digest costs one step for each chunk in it, and
+ * the digest of all rows costs nothing. The caller owns the items.
  */
 #include "lib/base/bytes.h"
 #include "lib/base/sorted_list.h"
@@ -19,17 +19,17 @@
 #define DIGEST_FANOUT    16u
 #define DIGEST_BITS      4u
 #define DIGEST_DEPTH_MAX 16u
-/* A node of so many rows or fewer is compared row by row. */
+/* A node with at most this many rows is compared row by row. */
 #define DIGEST_LEAF_MAX 32u
 
-struct digest_item { /* begins the row's content */
+struct digest_item { /* the first member of struct content */
     uint64_t key_hash;
     uint64_t hash; /* of the record */
 };
 
-struct digest { /* a zeroed one is valid and empty */
+struct digest { /* valid and empty when zeroed */
     struct sorted_list rows;
-    uint64_t digest; /* of all */
+    uint64_t digest; /* XOR of all row hashes */
 };
 
 struct digest_sum {
@@ -37,36 +37,36 @@ struct digest_sum {
     uint64_t count;
 };
 
-void digest_deinit(struct digest *d); /* does not touch the items */
+void digest_deinit(struct digest *d); /* does not free the items */
 void digest_add(struct digest *d, struct digest_item *item);
-void digest_remove(struct digest *d, struct digest_item *item); /* which is in it */
-/* `item` takes the place of `old`, which has the same key hash. */
+void digest_remove(struct digest *d, struct digest_item *item); /* the item must be present */
+/* Replaces `old` with `item`, which must have the same key hash. */
 void digest_exchange(struct digest *d, struct digest_item *item, struct digest_item *old);
 
-/* Walking by key hash. Good until the next change. */
+/* An iterator in key-hash order. Any change to the digest invalidates it. */
 struct digest_walk {
     const struct digest *digest;
     struct sorted_list_place place;
 };
 
-/* The first with this key hash; NULL: none. *ret_walk, when not NULL, leads to the others by digest_next(). */
+/* Returns the first item with this key hash, or NULL. If `ret_walk` is not NULL, digest_next() continues from there. */
 struct digest_item *digest_find(const struct digest *d, uint64_t key_hash,
                                 struct digest_walk *ret_walk);
-/* The first at or after a key hash; NULL when there is none. */
+/* Returns the first item at or after a key hash, or NULL. */
 struct digest_item *digest_from(const struct digest *d, uint64_t key_hash,
                                 struct digest_walk *ret_walk);
-/* The one behind the last that was returned; NULL: that was the last. */
+/* Advances the iterator and returns its item, or NULL at the end. */
 struct digest_item *digest_next(struct digest_walk *walk);
-struct digest_item *digest_at(const struct digest_walk *walk); /* the last that was returned */
+struct digest_item *digest_at(const struct digest_walk *walk); /* the current item */
 
-/* Whether such a node exists: depth in range, prefix without bits below it. */
+/* Whether the node exists: the depth is in range, and the prefix has no bits set below that depth. */
 bool digest_is_node(uint32_t depth, uint64_t prefix);
 uint64_t digest_last(uint32_t depth, uint64_t prefix); /* the largest key hash of a node */
 uint64_t digest_child(uint32_t depth, uint64_t prefix,
                       uint32_t i); /* prefix of a node's i-th child */
 
 struct digest_sum digest_sum(const struct digest *d, uint32_t depth, uint64_t prefix);
-/* Of a node's children, DIGEST_FANOUT of them; depth < DIGEST_DEPTH_MAX. */
+/* Fills `ret` with the sums of a node's DIGEST_FANOUT children. Requires depth < DIGEST_DEPTH_MAX. */
 void digest_children(const struct digest *d, uint32_t depth, uint64_t prefix,
                      struct digest_sum *ret);
 

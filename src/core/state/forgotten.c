@@ -26,7 +26,7 @@ bool forgotten_row(struct state *s, const struct row *row)
     return verdict && row->version.major <= verdict->version.major && forgotten_says(s, verdict);
 }
 
-/* The rows of one table that go with the node, from c on. */
+/* Drops the forgotten node's rows of one table, starting at `c`, up to the verdict's incarnation. */
 static void drop_rows(struct state *s, struct content *c, const struct row *verdict)
 {
     struct content *next;

@@ -5,7 +5,7 @@
 
 static const unsigned char hash_key[crypto_shorthash_KEYBYTES] = "kith hash no. 1";
 
-/* The bytes that SipHash gives are its number in little-endian order, on every machine. */
+/* SipHash's output is little-endian on every machine. */
 static uint64_t little_endian(const unsigned char *p)
 {
     uint64_t v = 0;

@@ -8,7 +8,7 @@
 #include "lib/base/bytes.h"
 
 uint64_t hash64(struct bytes b);
-/* Of two values in this order; (ab, c) and (a, bc) differ. For rankings: (service, node). */
+/* Hashes an ordered pair, so (ab, c) and (a, bc) differ. Used for rankings by (service, node). */
 uint64_t hash64_pair(struct bytes a, struct bytes b);
 
 #endif

@@ -9,7 +9,7 @@
 #define JOURNAL_LOOK_BACK 64u
 #define JOURNAL_GROWTH    128u
 
-/* One allocation: the three texts stand in bytes, one after the other. */
+/* A single allocation: the three strings are stored consecutively in `bytes`. */
 struct journal_entry {
     int64_t at_ms;
     struct bytes what, subject, text;
@@ -17,9 +17,9 @@ struct journal_entry {
 };
 
 struct journal {
-    struct journal_entry **entries; /* position p stands at p % JOURNAL_MAX */
-    size_t room;                    /* it grows to JOURNAL_MAX */
-    uint64_t last;                  /* position of the newest; 0: none yet */
+    struct journal_entry **entries; /* position p has index p % JOURNAL_MAX */
+    size_t room;                    /* grows up to JOURNAL_MAX */
+    uint64_t last;                  /* position of the newest entry; 0 if empty */
 };
 
 struct journal *journal_new(void)
@@ -131,7 +131,7 @@ void journal_read(const struct journal *j, uint64_t after, uint32_t limit, struc
 {
     uint64_t oldest = j->last > JOURNAL_MAX ? j->last - JOURNAL_MAX + 1 : 1;
 
-    if (after > j->last) /* the reader remembers another life of this peer */
+    if (after > j->last) /* the reader's position predates a restart of this daemon */
         after = 0;
     uint64_t first = after + 1 > oldest ? after + 1 : oldest;
     uint64_t n = j->last + 1 - first;

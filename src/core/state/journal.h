@@ -15,14 +15,14 @@ void journal_free(struct journal *j);
 void journal_add(struct journal *j, int64_t at_ms, const char *what, struct bytes subject,
                  const char *format, ...) __attribute__((format(printf, 5, 6)));
 
-/* Nothing, when one that says the same is among the last ones and not older than JOURNAL_SAME_MS: of what several hosts
- * find out at once. */
+/* journal_add_once() skips an entry that equals one of the latest entries and follows it within this time. Use it
+ * for events that several hosts detect concurrently. */
 #define JOURNAL_SAME_MS 30000
 void journal_add_once(struct journal *j, int64_t at_ms, const char *what, struct bytes subject,
                       const char *format, ...) __attribute__((format(printf, 5, 6)));
 
-/* Entries after position `after`, oldest first, at most `limit`, into `ret` (lists in `mem`): the first of them, or the
- * last when the newest are wanted. */
+/* Both read up to `limit` entries after position `after` into *ret, oldest first, allocated in `mem`. If there are
+ * more, journal_read() returns the oldest and journal_read_newest() the newest. */
 void journal_read(const struct journal *j, uint64_t after, uint32_t limit, struct events *ret,
                   struct arena *mem);
 void journal_read_newest(const struct journal *j, uint64_t after, uint32_t limit,

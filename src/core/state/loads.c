@@ -6,7 +6,7 @@
 #include <string.h>
 
 #define TENTHS_BITS 27
-#define STILL       255 /* 250ths of its memory */
+#define STILL       255 /* in the memory byte, whose normal range is 0 to 250 */
 
 /* The key has 48 bits. It is split so that an entry needs no padding. */
 struct entry {
@@ -19,14 +19,14 @@ struct entry {
 };
 
 struct list {
-    struct entry *entries; /* by rising key */
+    struct entry *entries; /* sorted by key */
     size_t n, room;
 };
 
 struct loads {
     struct list all, near;
-    size_t news;        /* entries of `all` that are */
-    kith_time still_us; /* when a host was last told of that is still; 0: never */
+    size_t news;        /* entries of `broadcast` that await forwarding */
+    kith_time still_us; /* time of the last report of a stalled host; 0: never */
 };
 
 struct loads *loads_new(void)
@@ -68,7 +68,7 @@ static uint32_t tenths_of(kith_time us)
     return (uint32_t)(us / LOADS_TENTH) & ((1u << TENTHS_BITS) - 1);
 }
 
-/* How long ago, in microseconds; an entry from the future has no age. */
+/* Returns 0 for an entry from the future. */
 static kith_time age_us(const struct entry *e, kith_time now_us)
 {
     uint32_t passed = (tenths_of(now_us) - e->tenths) & ((1u << TENTHS_BITS) - 1);
@@ -112,7 +112,7 @@ static struct entry *insert(struct list *l, uint64_t key)
     return &l->entries[at];
 }
 
-/* NULL: it is not so much later than what is there, or there is no room. */
+/* Returns NULL if the report is not at least `min_gap_us` newer than the stored one, or if the list is full. */
 static struct entry *put(struct list *l, uint64_t key, const struct load_value *load,
                          kith_time apart_us, kith_time now_us)
 {
@@ -128,7 +128,7 @@ static struct entry *put(struct list *l, uint64_t key, const struct load_value *
     return e;
 }
 
-/* Only what goes to everybody says it. */
+/* Only broadcast reports carry the stalled marker. */
 bool loads_host_is_still(const struct loads *l, const struct ulid *node, kith_time now_us)
 {
     const struct entry *e = l ? find(&l->all, loads_host_key(node)) : NULL;
@@ -214,7 +214,7 @@ void loads_told(struct loads *l)
     }
 }
 
-/* Returns how many of those that went were news. */
+/* Returns how many of the removed entries were pending. */
 static size_t forget(struct list *l, kith_time now_us)
 {
     size_t n = 0, news = 0;

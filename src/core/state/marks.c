@@ -109,7 +109,7 @@ void marks_remove(struct marks *m, enum mark which, struct marked *x)
     free_if_done(m, x);
 }
 
-/* Kept for the next time; after very many, given back. */
+/* A cleared list keeps its memory up to this capacity. */
 #define LIST_KEPT 4096u
 
 void marks_clear(struct marks *m, enum mark which)

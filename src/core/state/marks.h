@@ -8,47 +8,47 @@
 #include "core/state/table.h"
 #include "lib/base/tree.h"
 
-/* Lists that a row can stand in, once each, in the order of the first marking. */
+/* The lists of pending work. A row is in each list at most once, in the order in which it was first marked. */
 enum mark { MARK_CHANGE, MARK_BATCH, MARK_PUSH, MARK_COUNT };
 
 struct marked {
     TREE_ENTRY(marked) by_key;
-    struct content *content;        /* a reference */
-    struct marked *later, *earlier; /* in the queue of the store; by token */
-    uint64_t token; /* the batch under way that has it; 0: none, and it is not in the queue */
-    uint32_t slot[MARK_COUNT]; /* place in a list, plus one; 0: not in it */
-    bool dropped;              /* out of the table: its stored copy is to be deleted */
+    struct content *content;        /* holds a reference */
+    struct marked *later, *earlier; /* links of the in-flight queue, ordered by token */
+    uint64_t token;                 /* of the row's in-flight batch; 0 if not in the queue */
+    uint32_t slot[MARK_COUNT];      /* index in each list plus one; 0 if not in the list */
+    bool dropped;                   /* removed from the table, so delete it from disk */
 };
 
 TREE_HEAD(marked_tree, marked);
 
 struct mark_list {
-    struct marked **items; /* NULL where one was taken out */
+    struct marked **items; /* NULL where a row was removed */
     size_t count, cap;
 };
 
-struct marks { /* a zeroed one is valid and empty */
+struct marks { /* valid and empty when zeroed */
     struct marked_tree rows;
     struct mark_list lists[MARK_COUNT];
-    struct marked *first, *last; /* under way to the disk */
+    struct marked *first, *last; /* the queue of rows in flight to disk */
 };
 
 void marks_deinit(struct marks *m);
-/* What is to be done to the row of this key; NULL: nothing. */
+/* Returns the pending work for the row with the key of `c`, or NULL. */
 struct marked *marks_find(const struct marks *m, const struct content *c);
-/* The row of this key is c from now on (`dropped`: was, until it was dropped), and stands in the list. */
+/* Adds the row to the list `which`, with `c` as its newest content. If `dropped`, `c` is its last content before it
+ * was removed from the table. */
 struct marked *marks_add(struct marks *m, enum mark which, struct content *c, bool dropped);
-/* The row of c's key is c from now on, if something is to be done to it. */
+/* Makes `c` the row's newest content. Returns NULL, and does nothing, if the row has no pending work. */
 struct marked *marks_renew(struct marks *m, struct content *c, bool dropped);
 /* x may be NULL. */
 void marks_remove(struct marks *m, enum mark which, struct marked *x);
-/* The list is empty then. */
 void marks_clear(struct marks *m, enum mark which);
-/* x has gone into this batch of the store, the newest. */
+/* Records that `x` is in the store batch `token`, which must be the newest batch. */
 void marks_sent(struct marks *m, struct marked *x, uint64_t token);
-/* Batches up to this one are on disk. */
+/* Records that the batches up to `token` are on disk. */
 void marks_arrived(struct marks *m, uint64_t token);
-/* Those that are in this batch and in later ones are to be stored again. */
+/* Queues the rows of batch `token` and all later batches for storage again. */
 void marks_failed(struct marks *m, uint64_t token);
 
 #endif

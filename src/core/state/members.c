@@ -1,6 +1,6 @@
 /*
- * One struct per node, made of what its member row and its verdict say. The row's content is held on to,
- * and what is decoded from it stays with it, so that all who share the content share that as well.
+ * Each node has one struct, derived from its member row and its verdict. The node holds a reference to the row's
+ * content. The decoded row is cached in the content, so states that share the content share the decoded row too.
  */
 #include "core/state/members.h"
 
@@ -14,44 +14,44 @@
 #define CHUNK_NODES 32u
 #define NO_NODE     UINT32_MAX
 
-/* One block: the lists of the row follow it, so that nothing of it lies in the scratch memory. */
+/* A single allocation. The row's lists follow the struct, so nothing points into scratch memory. */
 struct decoded {
-    struct member_row row; /* first: the row of a member is a struct decoded */
+    struct member_row row; /* must be first: member.row is cast to struct decoded */
     struct content *content;
     struct member_addr addrs[];
 };
 
-/* Nodes are numbered as they arrive and never removed, so a number takes the place of a pointer. */
+/* Nodes are numbered in order of arrival and never removed, so their numbers are used instead of pointers. */
 struct node {
-    struct member member;     /* first: a struct member of this module is a node */
-    uint32_t next;            /* in the order of ids */
-    uint32_t alive_slot : 31; /* place in the list of the living, plus one; 0: not in it */
-    /* Its row is the last run's: it may have ended meanwhile, and said so. */
+    struct member member;     /* must be first: members are cast to nodes */
+    uint32_t next;            /* number of the next node in id order */
+    uint32_t alive_slot : 31; /* index in members.alive plus one; 0 if not alive */
+    /* The member was alive according to the stored rows. It may have announced a stop while this host was down. */
     uint32_t remembered : 1;
 };
 
 /* A simulation of 10,000 peers has 100 million of these. */
 _Static_assert(sizeof(struct node) <= 56, "what a peer keeps of its own for each member is small");
 
-/* What the verdict about a member says. Most members have none. */
+/* The decoded verdict about a member. Most members have none. */
 struct accusation {
-    struct ulid id; /* first, for the index */
+    struct ulid id; /* must be first, for the ulid_index */
     uint64_t incarnation, stamp;
-    kith_time doubt_us; /* it came late, and does not count before; wall clock. 0: it counts */
-    bool holds;         /* it is neither deleted nor withdrawn */
-    bool permanent;     /* it forgets the member */
+    kith_time doubt_us; /* a stale verdict is ignored until this wall-clock time; else 0 */
+    bool holds;         /* neither deleted nor withdrawn */
+    bool permanent;     /* the verdict has `forgotten` set */
 };
 
 struct members {
     struct node **chunks;
-    uint32_t *by_id; /* the numbers of all nodes */
-    uint32_t *alive; /* for drawing one; in no order that means anything */
-    size_t room;     /* of both lists */
+    uint32_t *by_id; /* all node numbers, sorted by id */
+    uint32_t *alive; /* numbers of the live nodes, unordered, for random picks */
+    size_t room;     /* of `by_id` and `alive` */
     size_t count, alive_n, dead;
     struct ulid_index nodes, accusations;
-    kith_time due_us; /* nobody's time is over before, as members_overdue() means it; wall clock */
-    kith_time start_us;     /* when the last run's rows had been read; wall clock */
-    struct content *former; /* what the last ret_before points to */
+    kith_time due_us;       /* members_expire() has no work before this wall-clock time */
+    kith_time start_us;     /* wall-clock start of MEMBERS_START_GRACE */
+    struct content *former; /* keeps the row of the last `ret_before` valid */
     struct arena scratch;
 };
 
@@ -65,7 +65,7 @@ static struct node *first_node(const struct members *m)
     return m->count ? node_at(m, m->by_id[0]) : NULL;
 }
 
-/* The place of an id in by_id, or where it would be inserted. */
+/* Returns the index of an id in by_id, or the index at which to insert it. */
 static size_t rank_of(const struct members *m, const struct ulid *id)
 {
     size_t low = 0, high = m->count;
@@ -86,7 +86,7 @@ static struct accusation *find_accusation(const struct members *m, const struct 
     return (struct accusation *)(uintptr_t)ulid_index_find(&m->accusations, &n->member.id);
 }
 
-/* The content that its row is decoded from, and that it holds a reference to. NULL: it has no row. */
+/* Returns the content that the node references for its member row, or NULL if it has no row. */
 static struct content *content_held(const struct node *n)
 {
     return n->member.row ? ((const struct decoded *)n->member.row)->content : NULL;
@@ -124,9 +124,9 @@ void members_free(struct members *m)
     mem_free(m);
 }
 
-/* ---- what the rows say ---- */
+/* ---- decoding rows ---- */
 
-/* Leaves out those of a role that this version does not know. Returns how many are left. */
+/* Removes the addresses whose role this release does not know. Returns how many remain. */
 static uint32_t known_addrs(struct member_addr *addrs, uint32_t n)
 {
     struct wire_error err;
@@ -139,7 +139,7 @@ static uint32_t known_addrs(struct member_addr *addrs, uint32_t n)
     return known;
 }
 
-/* Copies a list to where the row's block goes on. */
+/* Copies a list to *at, advances *at, and returns the copy. */
 static void *take_along(uint8_t **at, const void *list, size_t bytes)
 {
     void *copy = *at;
@@ -150,7 +150,7 @@ static void *take_along(uint8_t **at, const void *list, size_t bytes)
     return copy;
 }
 
-/* What the row's content says, decoded by the first to ask. NULL: it is deleted. */
+/* Returns the decoded row, which the first caller caches in the content. Returns NULL for a tombstone. */
 static const struct member_row *decode(struct members *m, const struct row *row)
 {
     struct content *content = content_of(row);
@@ -164,7 +164,7 @@ static const struct member_row *decode(struct members *m, const struct row *row)
         return &made->row;
     arena_reset(&m->scratch);
     int res = wire_decode_later(&r, &member_row_struct, row->value, &m->scratch, &err);
-    assert(res == 0); /* checked before the state took it in */
+    assert(res == 0); /* the state validated the row */
     (void)res;
     size_t addrs_bytes = r.addrs_n * sizeof(*r.addrs), tags_bytes = r.tags_n * sizeof(*r.tags);
     size_t models_bytes = r.capacity.models_n * sizeof(*r.capacity.models);
@@ -177,7 +177,7 @@ static const struct member_row *decode(struct members *m, const struct row *row)
     d->row.addrs_n = known_addrs(d->addrs, r.addrs_n);
     d->row.tags = take_along(&at, r.tags, tags_bytes);
     d->row.capacity.models = take_along(&at, r.capacity.models, models_bytes);
-    d->row.claims.models = NULL; /* claims are of amounts alone */
+    d->row.claims.models = NULL; /* resource claims have only amounts */
     d->row.claims.models_n = 0;
     content_keep(content, d);
     return &d->row;
@@ -195,7 +195,7 @@ static bool same_addresses(const struct member_row *a, const struct member_row *
 
 static void take_member_row(struct members *m, struct node *n, const struct row *row)
 {
-    const struct member_row *before = n->member.row; /* stays as long as m->former */
+    const struct member_row *before = n->member.row; /* kept valid by m->previous */
 
     m->former = content_held(n);
     n->member.row = decode(m, row);
@@ -206,7 +206,7 @@ static void take_member_row(struct members *m, struct node *n, const struct row 
         n->member.way = 0;
 }
 
-/* It is dead here, or has become alive since. */
+/* Whether the member is not alive, or became alive at or after `since_us`. */
 static bool was_away(const struct members *m, const struct ulid *id, kith_time since_us)
 {
     const struct member *member = members_get(m, id);
@@ -214,7 +214,8 @@ static bool was_away(const struct members *m, const struct ulid *id, kith_time s
     return member && (member->state != MEMBER_STATE_ALIVE || member->changed_wall_us >= since_us);
 }
 
-/* Said long ago, by one that was away since, about one that was alive here all the while. */
+/* Whether the verdict is old, its author has been unreachable since writing it, and the accused was alive here the
+ * whole time. */
 static bool is_doubtful(const struct members *m, const struct node *n, const struct row *row,
                         const struct verdict_row *v, kith_time wall_us)
 {
@@ -252,7 +253,8 @@ static void take_verdict(struct members *m, struct node *n, const struct row *ro
     a->stamp = row->version.minor;
 }
 
-/* It is forgotten until it has begun again, whatever its incarnation. `a` may be NULL, here and below. */
+/* A member stays forgotten, regardless of its incarnation, until it starts over with empty state (`anew` is the
+ * timestamp of that). `a` may be NULL, here and below. */
 static bool is_forgotten(const struct member *m, const struct accusation *a)
 {
     return a && a->holds && a->permanent && (!m->row || m->row->anew < a->stamp);
@@ -269,12 +271,12 @@ static enum member_state derive(const struct member *m, const struct accusation 
     if (!m->row)
         return a && a->holds ? MEMBER_STATE_DEAD : MEMBER_STATE_UNKNOWN;
     if (m->row->left && !stands(m, a, m->incarnation + 1))
-        return MEMBER_STATE_LEFT; /* whoever said goodbye is not to be called dead for its silence */
+        return MEMBER_STATE_LEFT; /* a member that has left is expected to be silent */
     return m->row->back_ms > 0 || stands(m, a, m->incarnation) ? MEMBER_STATE_DEAD
                                                                : MEMBER_STATE_ALIVE;
 }
 
-/* ---- those that said that they come back ---- */
+/* ---- restarting members ---- */
 
 static kith_time expected_us(const struct members *m, const struct node *n)
 {
@@ -325,7 +327,7 @@ void members_heard(struct members *m, const struct ulid *id, const struct ulid *
     m->due_us = kith_time_min(m->due_us, wall_us);
 }
 
-/* ---- the living ---- */
+/* ---- live members ---- */
 
 static void list_alive(struct members *m, struct node *n)
 {
@@ -364,7 +366,7 @@ static bool is_dead(const struct member *m)
 
 /* ---- changes ---- */
 
-/* What follows from what is known of a node by now. */
+/* Recomputes the node's state from its member row and verdict. */
 static void judge(struct members *m, struct node *n, kith_time wall_us)
 {
     struct member *member = &n->member;
@@ -400,7 +402,7 @@ bool members_overdue(struct members *m, kith_time wall_us, struct member *ret_be
         judge(m, n, wall_us);
         if (n->member.restarting != ret_before->restarting ||
             n->member.state != ret_before->state) {
-            m->due_us = wall_us; /* there may be more */
+            m->due_us = wall_us; /* more members may be due */
             return true;
         }
     }

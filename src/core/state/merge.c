@@ -10,7 +10,7 @@
 
 static bool keeps_conflicts(const struct row *row)
 {
-    /* The other rows of that table say how far roll-outs are, which peers decide. */
+    /* The table's other rows track rollout progress, and are written by hosts, not users. */
     if (row->table == TABLE_ID_FLAG && !bytes_starts(row->key, bytes_str("flag/")))
         return false;
     return table_schema(row->table)->conflicts != CONFLICTS_DROPPED;
@@ -21,9 +21,9 @@ bool row_is_tombstone(const struct row *row)
     return (row->flags & ROW_TOMBSTONE) != 0;
 }
 
-/* ---- one record ---- */
+/* ---- validation ---- */
 
-/* Rows that this version does not know are kept: they only have to be well-formed. */
+/* A value whose type this release does not know only has to be well-formed MessagePack. */
 static bool value_is_good(enum table_id table, struct bytes key, struct bytes value,
                           struct arena *mem)
 {
@@ -87,7 +87,7 @@ int row_read(struct row *ret, struct bytes record, const struct ulid *cluster, s
     return 0;
 }
 
-/* ---- two records of one key ---- */
+/* ---- ordering ---- */
 
 static int compare_u64(uint64_t a, uint64_t b)
 {
@@ -106,7 +106,7 @@ static int compare_deleted(const struct row *a, const struct row *b)
     return (int)row_is_tombstone(a) - (int)row_is_tombstone(b);
 }
 
-/* Version and all ties: a total order by itself. */
+/* Compares the versions, then the tie-breakers. This is a total order. */
 static int compare_writes(const struct row *a, const struct row *b)
 {
     int c = compare_versions(a->version, b->version);
@@ -167,7 +167,7 @@ bool row_same_content(const struct row *a, const struct row *b)
     return row_is_tombstone(a) == row_is_tombstone(b) && bytes_equal(a->value, b->value);
 }
 
-/* ---- what a write knew ---- */
+/* ---- conflict detection ---- */
 
 static struct record decode_again(const struct row *row, struct arena *mem)
 {
@@ -179,7 +179,8 @@ static struct record decode_again(const struct row *row, struct arena *mem)
     return r;
 }
 
-/* A writer knows its own earlier writes, and of each other writer what `seen` says and all before. */
+/* Whether the winner's writer had seen the loser. A writer has seen its own earlier writes, and those of other
+ * writers up to the versions in `seen`, a bounded version vector. */
 static bool knew(const struct row *winner, const struct row *loser, struct arena *mem)
 {
     if (winner->flags & ROW_UNSEEN)
@@ -195,8 +196,8 @@ static bool knew(const struct row *winner, const struct row *loser, struct arena
     return false;
 }
 
-/* Peers seal a secret again under the same major, which is when its value was set. Nothing is lost with such a write
- * when the winner has that value, or knew of it. */
+/* Peers re-encrypt a secret under the same major version, which identifies when its value was set. Losing such a
+ * write loses no data if the winner has that value or had seen it. */
 static bool is_sealed_again_in_vain(const struct row *winner, const struct row *loser,
                                     struct arena *mem)
 {
@@ -212,7 +213,7 @@ static bool is_sealed_again_in_vain(const struct row *winner, const struct row *
     return known;
 }
 
-/* Hosts that a new member greets at the same time each admit it, and the rows differ only in who did so, and when. */
+/* If a new member contacts several hosts concurrently, each admits it. The rows then differ only in author and time. */
 static bool is_same_admission(const struct row *a, const struct row *b, struct arena *mem)
 {
     struct admission_row x, y;
@@ -231,7 +232,7 @@ bool row_conflicts(const struct row *winner, const struct row *loser, struct are
     return !knew(winner, loser, mem);
 }
 
-/* Ordered by version, newest first, so that a full list loses the oldest. */
+/* Inserts in version order, newest first, so that a full list drops the oldest. Returns the new length. */
 static uint32_t seen_insert(struct seen_version *list, uint32_t n, struct seen_version item)
 {
     uint32_t at = 0;

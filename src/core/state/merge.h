@@ -25,25 +25,27 @@
 #include "core/state/state.h"
 #include "core/state/table_schema.h"
 
-/* No honest count of starts, epochs or generations gets here; whoever comes after can still be larger. */
+/* Upper bound on version.major. No legitimate incarnation, epoch or generation reaches it, and incrementing it
+ * cannot overflow. */
 #define STATE_MAJOR_MAX (UINT64_C(1) << 48)
 
-/* Views `record` as a row, checked in everything that does not depend on other rows or the clock:
- * bounds, cluster (zero: of the envelope, so fine), the key's length, owner, version, and that the value
- * is its table's struct. 0, STATE_BAD or STATE_NOT_OWNER. *ret points into `record`. */
+/* Decodes `record`, and validates everything that does not depend on other rows or the clock: bounds, cluster id
+ * (zero means the envelope's cluster), key length, owner, version, and the type of the value. Returns 0, STATE_BAD
+ * or STATE_NOT_OWNER. *ret points into `record`. */
 int row_read(struct row *ret, struct bytes record, const struct ulid *cluster, struct arena *mem);
 
-/* < 0, 0, > 0: a loses to, is, wins over b. Of one table, namespace and key. */
+/* Compares two versions of one row. Returns < 0 if `a` loses, 0 if they are identical, and > 0 if `a` wins. */
 int row_order(const struct row *a, const struct row *b, struct arena *mem);
 
 bool row_is_tombstone(const struct row *row);
-/* Same meaning, whoever wrote it when. */
+/* Whether both rows have the same value or are both tombstones, regardless of origin and version. */
 bool row_same_content(const struct row *a, const struct row *b);
-/* Whether the winner's writer did not know the loser, and the two differ. */
+/* Whether the loser must be kept as a conflict: its table keeps conflicts, the values differ, and the winner's
+ * writer had not seen it. */
 bool row_conflicts(const struct row *winner, const struct row *loser, struct arena *mem);
 
-/* What a write over `held` (NULL: nothing) builds on: fills based_on, based_on_origin and seen of
- * `record`, whose origin is set. */
+/* Sets the causal history of a write that replaces `held` (which may be NULL): the fields based_on, based_on_origin
+ * and seen. record->origin must be set. */
 void row_build_on(struct record *record, const struct row *held, struct arena *mem);
 
 #endif

@@ -7,9 +7,9 @@
 #include <sodium.h>
 #include <string.h>
 
-#define TWINS_SWEPT 16u /* for each batch, beside twice as many as it added */
+#define TWINS_SWEPT 16u /* originals checked per sweep, plus twice the number newly added */
 
-/* What a member row says of its node's signatures. */
+/* The signature fields of a member row. */
 struct signer {
     struct key32 key;
     uint64_t since, incarnation;
@@ -18,16 +18,17 @@ struct signer {
 struct owners {
     uint8_t secret[SIGNATURE_SECRET_BYTES];
     uint64_t since;
-    struct signature_memo *memo; /* its own, or that of the shared contents */
-    struct content *member; /* a reference to the member row that was asked for last, or NULL */
-    struct signer signer;   /* what it says */
-    /* References to records as they were before they were signed. Others took them when they were written, and count on
-     * a row that they let go of to stay readable for the rest of the step, as it does when the state holds it. */
+    struct signature_memo *memo; /* owned, unless the contents are shared */
+    struct content *member;      /* reference to the member row of the last lookup, or NULL */
+    struct signer signer;        /* cached from `member` */
+    /* References to the unsigned originals of signed records. Other modules may have referenced them before signing.
+     * Those modules expect a row to stay readable for the rest of the step after they release it, as it does while
+     * the state holds it. */
     struct content **twins;
     size_t twins_n, twins_room, twins_at, twins_new;
-    bool
-        sweeps; /* in the next step; not after each frame of a burst, since each twin is a line of memory */
-    struct arena mem; /* of one row that is checked, or of one signature */
+    /* Sweep in the next step. Sweeping after every frame of a burst would cost a cache line per original. */
+    bool sweeps;
+    struct arena mem; /* scratch for one verification or one signature */
 };
 
 void owners_free(struct state *s)
@@ -50,14 +51,14 @@ bool owners_sign_table(enum table_id table)
     return table_rule(table) == RULE_OWN && table != TABLE_ID_COMMAND_EVENT;
 }
 
-/* ---- whose key counts ---- */
+/* ---- signing keys ---- */
 
 static bool is_member_row(const struct row *row)
 {
     return row->table == TABLE_ID_MEMBER && bytes_equal_str(row->ns, STATE_NAMESPACE);
 }
 
-/* False: it names no key. */
+/* Returns false if the member row names no key. */
 static bool read_signer(struct owners *o, const struct row *member, struct signer *ret)
 {
     struct member_row says;
@@ -88,7 +89,8 @@ static bool find_signer(struct state *s, const struct ulid *node, struct signer 
     return !key32_is_zero(&ret->key);
 }
 
-/* 0; STATE_UNPROVEN: no admission of the key has come yet; STATE_FORGED: it is somebody else's. */
+/* Returns 0, STATE_UNPROVEN if no admission of the key has arrived yet, or STATE_FORGED if the key is invalid or
+ * belongs to another node. */
 static int check_admission(struct state *s, const struct ulid *node, const struct key32 *key)
 {
     struct admission_row says;
@@ -104,7 +106,7 @@ static int check_admission(struct state *s, const struct ulid *node, const struc
     return ulid_equal(&says.id, node) ? 0 : STATE_FORGED;
 }
 
-/* ---- checking ---- */
+/* ---- verification ---- */
 
 static int check(struct owners *o, const struct row *row, const struct signer *by, int64_t *ret_ms)
 {
@@ -123,7 +125,7 @@ static int refuse(struct state *s, const struct row *row, enum owners_doubt doub
     return doubt == OWNERS_FORGED ? STATE_FORGED : STATE_UNPROVEN;
 }
 
-/* A member row of a node whose key is not known yet. */
+/* Verifies the member row of a node whose key is not known yet. */
 static int judge_first(struct state *s, const struct row *row)
 {
     struct signer by;
@@ -138,7 +140,7 @@ static int judge_first(struct state *s, const struct row *row)
     return r == STATE_FORGED ? refuse(s, row, OWNERS_FORGED) : r;
 }
 
-/* A peer that has not confirmed that time itself may have joined since, and lack any row. */
+/* This peer must also have confirmed that time. Otherwise it may have joined later, and could be missing any row. */
 static bool is_before_collection(const struct state *s, int64_t signed_ms)
 {
     return signed_ms <= s->collected_ms && signed_ms <= s->confirmed_ms;
@@ -162,7 +164,7 @@ int owners_evaluate(struct state *s, const struct row *row, bool is_held, bool b
         return 0;
 
     struct signer other;
-    /* An earlier release that starts from an old copy of its folder may get to the very same incarnation. */
+    /* An earlier release that starts from an old copy of its data directory may reach exactly the same incarnation. */
     bool is_later = row->version.major + is_member_row(row) > by.incarnation &&
                     row->version.major <= by.incarnation + STATE_INCARNATION_LEAP;
     if (r != SIGNATURE_NONE || !is_later ||
@@ -181,9 +183,9 @@ const struct refused_row *owners_take_refused(struct state *s)
     return first;
 }
 
-/* ---- what was taken unchecked ---- */
+/* ---- rows that were accepted unverified ---- */
 
-/* The node's first row behind `after`, or from the start for NULL, through all own tables. */
+/* Iterates over the node's rows in all signed tables. Pass NULL as `after` for the first row. */
 static struct content *next_of(struct state *s, const struct ulid *node, struct content *after)
 {
     struct bytes ns = bytes_str(STATE_NAMESPACE);
@@ -230,7 +232,7 @@ void owners_accepted(struct state *s, const struct row *row, struct content *old
 
     bool signs = read_signer(o, row, &now);
     uint64_t since = signs ? now.since : row->version.major + 1;
-    /* This host has lost its registry, and learns of its earlier life. */
+    /* This host has lost its state, and has received its member row from before the loss. */
     if (ulid_equal(&row->origin, &s->config.self) && since > o->since)
         o->since = since;
     if (old)
@@ -319,7 +321,8 @@ void owners_describe(const struct state *s, struct member_row *row)
 
 /* ---- start ---- */
 
-/* A signed row of this incarnation wins over all that anybody can date back. The member row is written anyway. */
+/* A signed row of this incarnation wins over any backdated forgery. The member row is skipped, since it is rewritten
+ * anyway. */
 static void write_own_again(struct state *s)
 {
     const struct ulid *self = &s->config.self;

@@ -27,24 +27,24 @@
 #include "core/state/signature.h"
 #include "core/state/state.h"
 
-/* Own tables, but for the histories of commands: a decision about a batch carries those of its executor, who may be
- * lost before it has signed them. They say no more than the commands themselves, which any member may write. */
+/* Whether the table's rows are signed. That applies to all own tables except command events: a decision about a
+ * batch carries the events of its executor, which may fail before it signs them. The events carry no more authority
+ * than the commands, which any member may write. */
 bool owners_sign_table(enum table_id table);
 
-/* From now on this state signs and checks. After what was stored is loaded and the incarnation is set. At the first
- * start with signatures it checks what it holds, and writes its own rows again. */
+/* Enables signing and verification. Call after loading the stored rows and setting the incarnation. On the first
+ * start with signatures, it verifies the stored rows and rewrites this host's own rows. */
 void owners_start(struct state *s, const uint8_t secret[SIGNATURE_SECRET_BYTES]);
-/* Fills in what this peer's member row says of its signatures. */
+/* Sets the signature fields of this peer's member row. */
 void owners_describe(const struct state *s, struct member_row *row);
-/* Signs what was written to own tables and is not signed yet. Rows that were read before stay readable, and
- * unsigned. */
+/* Signs all unsigned local writes to own tables. Rows that callers read earlier stay valid, in their unsigned form. */
 void owners_sign(struct state *s);
 
 enum owners_doubt {
-    OWNERS_FORGED,   /* its owner cannot have written it */
-    OWNERS_UNSIGNED, /* true only if its owner has gone back to a release without signatures */
-    /* Nothing is held of it, and it was signed before tombstones that were collected: it was deleted, unless this peer
-     * has missed it all that time. */
+    OWNERS_FORGED,   /* the owner cannot have written the row */
+    OWNERS_UNSIGNED, /* genuine only if the owner was downgraded to a release without signatures */
+    /* No version of the row is held, and its signature is no newer than the collected tombstones. So the row was
+     * deleted, unless this peer has missed it ever since. */
     OWNERS_REPLAYED,
 };
 
@@ -54,13 +54,14 @@ struct refused_row {
     struct refused_row *next;
 };
 
-/* What state_merge() has refused for these reasons in this step and since the last call, oldest first; NULL: nothing.
- * Readable until the next state_clock(). */
+/* Returns the rows that state_merge() has refused for these reasons in this step and since the last call, oldest
+ * first, or NULL. They are valid until the next state_clock(). */
 const struct refused_row *owners_take_refused(struct state *s);
-/* As state_merge(), on the word of somebody who knows: a replayed row is taken, and so is an unsigned member row, after
- * which the node's other rows are. What is forged never is. */
+/* Like state_merge(), for a record that was confirmed as genuine. Accepts a replayed row, and also an unsigned
+ * member row, after which the node's other rows are accepted. Never accepts a forged row. */
 int owners_trust(struct state *s, struct bytes record);
-/* A refused row in this peer's own name: it writes the next version of what it holds of that key, or a tombstone. */
+/* Supersedes a refused row that names this peer as its owner: writes a new version of the held row, or a tombstone
+ * if none is held. */
 void owners_overrule(struct state *s, const struct row *refused);
 
 #endif

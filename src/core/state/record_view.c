@@ -8,7 +8,7 @@
 /* Fields of struct record and struct version in proto/state.toml. */
 enum { VERSION = 6, ORIGIN = 9, FLAGS = 10, EXPIRES = 11, MAJOR = 1, MINOR = 2 };
 
-/* A read position in bytes that are known to be whole. */
+/* A cursor over MessagePack that has already been validated. */
 struct reader {
     const uint8_t *at, *end;
 };
@@ -23,18 +23,18 @@ static uint64_t big_endian(struct reader *r, unsigned len)
     return value;
 }
 
-/* An integer that is not negative, in whichever of MessagePack's forms. */
+/* Reads a non-negative integer in any MessagePack encoding. */
 static uint64_t number(struct reader *r)
 {
     uint8_t head = (uint8_t)big_endian(r, 1);
 
-    if (head < 0x80) /* itself */
+    if (head < 0x80) /* positive fixint */
         return head;
     assert(head >= 0xcc && head <= 0xd3);
     return big_endian(r, 1u << ((head - 0xcc) & 3)); /* uint 8 to 64, int 8 to 64 */
 }
 
-/* Elements of a map. */
+/* Returns the number of entries in the map. */
 static uint64_t map(struct reader *r)
 {
     uint8_t head = (uint8_t)big_endian(r, 1);
@@ -76,7 +76,8 @@ static struct version version(struct reader *r)
 static void origin(struct reader *r, struct ulid *ret)
 {
     skip(r);
-    memcpy(ret->b, r->at - sizeof(ret->b), sizeof(ret->b)); /* at the end, behind its head */
+    /* The last bytes of the skipped value. */
+    memcpy(ret->b, r->at - sizeof(ret->b), sizeof(ret->b));
 }
 
 void record_view(struct row *ret)

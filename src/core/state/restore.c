@@ -14,7 +14,8 @@ struct restore {
     struct bytes *records;
     size_t records_n;
     uint64_t digest;
-    kith_time began_us, quiet_us; /* the first look, 0 before; since when nothing new has come */
+    /* Times of the first check (0 until then) and of the last newly merged row. */
+    kith_time began_us, quiet_us;
     kith_time at_us;
     uint64_t merged;
 };
@@ -74,7 +75,7 @@ static void restore_one(struct turn *t, struct bytes bytes, bool alone, struct t
 
     if (record_decode(&record, bytes, &mem, &err) != 0 ||
         table_schema(record.table)->lifetime != LIFETIME_DURABLE)
-        ; /* not counted: it is not meant to come back */
+        ; /* not restorable, so not counted */
     else if (!alone && !state_held(t->state, record.table, record.key))
         tally->left_out++;
     else if (state_merge(t->state, bytes) == STATE_DONE)
@@ -105,7 +106,8 @@ static void restore_all(struct restore *r, struct turn *t, bool alone)
     r->at_us = KITH_NEVER;
 }
 
-/* Some member says that deleted rows are forgotten: what the backup holds may be among them. */
+/* Whether any member has garbage-collected tombstones. The backup may then contain rows that were deleted without a
+ * trace. */
 static bool has_collected(const struct state *state)
 {
     struct bytes all = {0};
@@ -120,7 +122,7 @@ static bool has_collected(const struct state *state)
     return false;
 }
 
-/* Nothing was ever asked of this cluster: hosts that are being set up again, and not one that goes on. */
+/* Whether the cluster has never been used, which means that its hosts are being set up again. */
 static bool is_new_cluster(const struct state *state)
 {
     struct bytes all = {0};
@@ -136,7 +138,7 @@ void restore_time(struct restore *r, struct turn *t, bool compared)
     bool others = members_alive(r->members) > 1, joined = !ulid_is_zero(&t->post->cluster);
     uint64_t merged = state_merged(t->state, STATE_DONE);
 
-    if (r->began_us == 0) /* loading took its time, in which nobody could be heard */
+    if (r->began_us == 0) /* start counting now: no frames could arrive during loading */
         r->began_us = r->quiet_us = t->now_us;
     if (merged != r->merged || !joined)
         r->quiet_us = t->now_us;

@@ -31,11 +31,11 @@ struct restore;
 struct restore *restore_new(const struct members *members);
 void restore_free(struct restore *r);
 
-/* Copies the records. `done`: the local row of an earlier time, RESTORE_LOCAL, or len 0. */
+/* restore_start() copies the backup's records. Its argument `done` is the stored value of this local row, or empty. */
 #define RESTORE_LOCAL "node/restored"
 void restore_start(struct restore *r, struct turn *t, const struct event_start *start,
                    struct bytes done);
-/* `compared`: a comparison with another peer has been finished since the start. */
+/* `compared`: an anti-entropy comparison with another peer has finished since startup. */
 void restore_time(struct restore *r, struct turn *t, bool compared);
 kith_time restore_deadline(const struct restore *r); /* KITH_NEVER: there is nothing to restore */
 

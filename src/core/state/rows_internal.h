@@ -7,9 +7,9 @@
 #include "core/state/table.h"
 
 const struct table *state_table(const struct state *s);
-/* state_row_token() of what is held. */
+/* Like state_row_token(), for a content in the table. */
 uint64_t state_content_token(const struct state *s, struct content *c);
-/* Whether another record of the same key is held than this one, which was merged before. */
+/* Whether the state holds a different version of the row in `record`. Call after merging `record`. */
 bool state_holds_other(struct state *s, struct bytes record, uint64_t *ret_key_hash);
 
 #endif

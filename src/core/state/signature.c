@@ -9,7 +9,7 @@
 #define CONTEXT     "kith rows"
 #define TIME_BYTES  8u
 #define STEP_BYTES  (1u + SIGNATURE_HASH_BYTES)
-#define HEAD_BYTES  3u /* of a field: its number, MessagePack's "bin 8", the length */
+#define HEAD_BYTES  3u /* field header: field id, MessagePack "bin 8", length */
 #define BIN_8       0xc4u
 #define MAP_OF_NONE 0x80u
 #define MAP_OF_15   0x8fu
@@ -39,7 +39,7 @@ static struct hash hash_of(const void *data, size_t len)
     return h;
 }
 
-/* *last is a node that was computed before, or zeros, and this one afterwards. */
+/* *last caches the previously computed node (zeroed at first), and is updated. */
 static struct hash parent(const uint8_t *left, const uint8_t *right, struct signature_node *last)
 {
     uint8_t both[1 + 2 * SIGNATURE_HASH_BYTES] = {1};
@@ -57,7 +57,7 @@ static struct hash parent(const uint8_t *left, const uint8_t *right, struct sign
 
 /* ---- signing ---- */
 
-/* Level after level, the leaves first and the root last. */
+/* Appends the upper levels of the Merkle tree after its `n` leaves. Returns the root. */
 static const struct hash *grow_tree(struct hash *level, size_t n)
 {
     struct signature_node last = {0};
@@ -91,7 +91,7 @@ static uint8_t *put_head(uint8_t *at, uint8_t field, size_t len)
     return put(at, (uint8_t[]){field, BIN_8, (uint8_t)len}, HEAD_BYTES);
 }
 
-/* A copy with room for the two fields, which its head counts already. */
+/* Copies the record with space for the signature and path fields, and adds both to the count in its map header. */
 static uint8_t *open_copy(struct bytes record, struct arena *mem)
 {
     uint8_t *copy = arena_alloc(mem, record.len + RECORD_SIGNATURE_MAX + RECORD_PATH_MAX +
@@ -133,7 +133,7 @@ void signature_make(struct bytes *records, size_t n, int64_t signed_ms,
     }
 }
 
-/* ---- checking ---- */
+/* ---- verification ---- */
 
 static bool has_head(struct bytes value, uint8_t field)
 {
@@ -141,7 +141,7 @@ static bool has_head(struct bytes value, uint8_t field)
                   HEAD_BYTES) == 0;
 }
 
-/* The two fields are the last, in the one form that signature_make() gives them. */
+/* Whether signature and path are the last two fields, encoded exactly as signature_make() encodes them. */
 static bool is_in_form(struct bytes record, const struct record *r)
 {
     return r->signature.len == RECORD_SIGNATURE_MAX && r->path.len >= TIME_BYTES &&
@@ -151,7 +151,7 @@ static bool is_in_form(struct bytes record, const struct record *r)
            has_head(r->signature, FIELD_SIGNATURE) && has_head(r->path, FIELD_PATH);
 }
 
-/* From a leaf to the root. False: a step names no side. */
+/* Replaces the leaf hash *h with the root hash. Returns false if a step of the path has an invalid side. */
 static bool climb(struct hash *h, struct bytes path, struct signature_node *last)
 {
     for (size_t at = TIME_BYTES; at < path.len; at += STEP_BYTES, last++) {

@@ -24,28 +24,30 @@
 #define SIGNATURE_RECORDS_MAX  (1u << SIGNATURE_LEVELS_MAX) /* under one signature */
 #define SIGNATURE_SECRET_BYTES 64u /* as libsodium keeps it: the seed, then the public key */
 
-/* Replaces each of 1 to SIGNATURE_RECORDS_MAX records, as record_encode() made them and without a signature, by a
- * signed copy in `mem`. What was in a record stands at the same offsets in its copy. */
+/* Replaces each record with a signed copy in `mem`. Requires 1 to SIGNATURE_RECORDS_MAX unsigned records, as
+ * produced by record_encode(). Existing fields keep their offsets in the copy. */
 void signature_make(struct bytes *records, size_t n, int64_t signed_ms,
                     const uint8_t secret[SIGNATURE_SECRET_BYTES], struct arena *mem);
 
-/* Signatures that were found good lately, so that a batch costs one check; 80 KiB. Zeroed, it is valid and empty. */
+/* A cache of recently verified signatures (80 KiB), so that a batch costs one verification. Valid and empty when
+ * zeroed. */
 #define SIGNATURE_MEMO_PLACES 4096u
 struct signature_memo {
     uint8_t good[SIGNATURE_MEMO_PLACES][SIGNATURE_HASH_BYTES];
-    /* The last node that was computed at each step of a path: records that come in order share nearly all of theirs. */
+    /* The node last computed at each level of a path. Consecutive records share nearly all of their nodes. */
     struct signature_node {
         uint8_t children[1 + 2 * SIGNATURE_HASH_BYTES], hash[SIGNATURE_HASH_BYTES];
     } last[SIGNATURE_LEVELS_MAX];
-    uint64_t checks; /* of signatures that it did not have */
+    uint64_t checks; /* signature verifications, that is, cache misses */
 };
 
 enum { SIGNATURE_NONE = 1, SIGNATURE_WRONG };
 
-/* 0: this key signed the record, at *ret_signed_ms by its own clock. Any bytes may be passed. */
+/* Returns 0 if `key` signed the record; *ret_signed_ms is then the signing time by the signer's clock. Otherwise
+ * returns SIGNATURE_NONE or SIGNATURE_WRONG. Safe on untrusted input. */
 int signature_check(struct bytes record, const struct key32 *key, struct signature_memo *memo,
                     struct arena *mem, int64_t *ret_signed_ms);
-/* Whether it has a signature at all, good or not. */
+/* Whether the record has a signature, valid or not. */
 bool signature_is_there(struct bytes record, struct arena *mem);
 
 #endif

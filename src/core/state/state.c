@@ -38,7 +38,7 @@ void state_clock(struct state *s, kith_time wall_us, kith_time now_us)
 {
     kith_time back_us = s->wall_us + (now_us - s->now_us) - wall_us;
 
-    if (s->wall_us > 0 && back_us > HLC_MAX_AHEAD) /* it was set back */
+    if (s->wall_us > 0 && back_us > HLC_MAX_AHEAD) /* the wall clock was set back */
         s->ran_us += back_us;
     s->wall_us = wall_us;
     s->now_us = now_us;
@@ -72,9 +72,9 @@ const struct table *state_table(const struct state *s)
     return &s->table;
 }
 
-/* ---- in and out of the table ---- */
+/* ---- insertion and removal ---- */
 
-/* A sequence number that is in use is never given out again, wherever it was learnt. */
+/* Never reuse a sequence number of this incarnation, even if its row came from disk or from another peer. */
 static void learn_sequence(struct state *s, const struct row *row)
 {
     if (table_rule(row->table) == RULE_OWN && ulid_equal(&row->origin, &s->config.self) &&
@@ -119,7 +119,7 @@ static struct content *hold(struct state *s, const struct row *row, struct conte
     if (old)
         leave_times(s, old);
     table_put(&s->table, c, old);
-    batch_replaced(&s->batch, c); /* or what was dropped of its key, and is not deleted yet */
+    batch_replaced(&s->batch, c); /* also cancels a pending deletion of this key from disk */
     enter_times(s, row, c);
     learn_sequence(s, row);
     return c;
@@ -146,7 +146,7 @@ void state_drop(struct state *s, struct content *c)
     batch_store(&s->batch, c, /* dropped= */ true);
 }
 
-/* ---- every write ---- */
+/* ---- the common write path ---- */
 
 void state_accept(struct state *s, const struct row *row, struct content *old, bool own)
 {
@@ -198,12 +198,12 @@ int state_load(struct state *s, struct bytes record)
         return 0;
     if (table_rule(row.table) != RULE_OWN &&
         hlc_observe(&s->hlc, row.version.minor, s->wall_us) != 0)
-        s->early = true; /* it was taken in once: it stays, see state_repair() */
+        s->early = true; /* keep it: it was accepted before. See state_repair_stamps() */
     (void)hold(s, &row, held);
     return 0;
 }
 
-/* What is gone is told as deleted, and stays readable as long as if it had just been dropped. */
+/* A dropped row is reported as a tombstone, and stays readable until the next step. */
 static const struct row *view_of_change(struct state *s, const struct marked *x)
 {
     if (!x->dropped)
@@ -257,7 +257,7 @@ static kith_time conflicts_keep_us(const struct state *s)
     return s->config.conflicts_us ? s->config.conflicts_us : STATE_CONFLICTS_KEEP;
 }
 
-/* When the oldest of them goes. */
+/* Returns when the oldest conflict expires. */
 static kith_time conflicts_deadline(const struct state *s)
 {
     const struct conflicts *c = &s->conflicts;
@@ -266,7 +266,7 @@ static kith_time conflicts_deadline(const struct state *s)
                         : KITH_NEVER;
 }
 
-/* ---- storing and telling ---- */
+/* ---- storing and pushing ---- */
 
 uint64_t state_token(const struct state *s)
 {
@@ -321,7 +321,7 @@ uint64_t state_content_token(const struct state *s, struct content *c)
     uint64_t token = batch_of(&s->batch, c);
     struct row row;
 
-    if (token == 0) /* of nearly all */
+    if (token == 0) /* the common case */
         return 0;
     content_read(c, &row);
     return ulid_equal(&row.origin, &s->config.self) ? token : 0;
@@ -412,7 +412,7 @@ void state_start_empty(struct state *s)
     for (uint32_t i = 1; i < TABLE_COUNT; i++) {
         struct content *c;
 
-        /* An admission that was revoked meanwhile is one with a later stamp, which wins. */
+        /* Keeping admissions is safe: a revocation has a later timestamp, and wins. */
         if (table_feeds((enum table_id)i, FEEDS_MEMBERSHIP) || i == TABLE_ID_VOTERS)
             continue;
         while ((c = table_first(&s->table, (enum table_id)i)) != NULL) {
@@ -442,7 +442,7 @@ void state_time(struct state *s)
     state_repair(s);
 }
 
-/* When the first row ends. */
+/* Returns the earliest expiry of any row. */
 static kith_time lease_deadline(const struct state *s)
 {
     int64_t at_ms = timeline_next_ms(&s->leases);

@@ -21,10 +21,10 @@
 #include "lib/base/hlc.h"
 
 #define STATE_NAMESPACE "default"
-#define STATE_VALUE_MAX 262144u /* of all tables but keys */
+#define STATE_VALUE_MAX 262144u /* for all tables except the KV table */
 #define STATE_KEY_MAX   256u
 #define ROW_TOMBSTONE   1u
-#define ROW_UNSEEN      2u /* its writer knew of nothing that was there: state_replace() */
+#define ROW_UNSEEN      2u /* a blind write, see state_replace() */
 
 struct state;
 
@@ -39,11 +39,11 @@ struct row {
     int64_t expires_ms;
     uint64_t hash;           /* of the whole record's bytes */
     struct bytes record;     /* as its origin encoded it */
-    struct content *content; /* what the state holds of it (content.h); NULL: it is nobody's yet */
+    struct content *content; /* backing storage (content.h); NULL if no state holds the row yet */
 };
 
-/* Contents of rows that several states of one cluster and one process share (content.h). It is freed after
- * all of them. */
+/* A pool of row contents, shared by several states of one cluster in one process (content.h). Free it after those
+ * states. */
 struct contents;
 
 struct contents *contents_new(void);
@@ -53,146 +53,157 @@ size_t contents_count(const struct contents *all);
 struct state_config {
     struct ulid cluster;
     struct ulid self;
-    uint64_t incarnation;    /* of this start: larger than any before */
-    struct contents *shared; /* borrowed; NULL: this state holds its own */
-    kith_time
-        conflicts_us; /* how long what lost to concurrent writes is kept; 0: STATE_CONFLICTS_KEEP */
+    uint64_t incarnation;    /* must be higher than at any previous start */
+    struct contents *shared; /* borrowed; NULL if contents are not shared */
+    kith_time conflicts_us;  /* retention of conflicts; 0: STATE_CONFLICTS_KEEP */
 };
 
 struct state *state_new(const struct state_config *config);
 void state_free(struct state *s);
 
-/* At the start of every step. `now_us` is of a clock that nobody sets: it tells by how much the other one was. */
+/* Call at the start of every step; it invalidates the rows returned earlier. `now_us` is monotonic, and reveals
+ * steps of the wall clock. */
 void state_clock(struct state *s, kith_time wall_us, kith_time now_us);
-/* The cluster becomes known (hello) or its own incarnation is raised (refutation). */
+/* Call these when a hello reveals the cluster id, and when a refutation raises this host's incarnation. */
 void state_set_cluster(struct state *s, const struct ulid *cluster);
 void state_set_incarnation(struct state *s, uint64_t incarnation);
 uint64_t state_incarnation(const struct state *s);
 
-/* Loads a stored record at start: no change, no store, no push. STATE_BAD: not a record. */
+/* Loads a stored record at startup, without reporting, storing or pushing it. Returns 0, or STATE_BAD if it is
+ * invalid. */
 int state_load(struct state *s, struct bytes record);
 
-/* A higher incarnation than this above what is held of a member is no honest count of restarts and refutations: a
- * verdict there could not be refuted. */
+/* The largest plausible increase over a member's known incarnation. Restarts and refutations cannot explain more,
+ * and a verdict at an arbitrarily high incarnation could not be refuted. */
 #define STATE_INCARNATION_LEAP (UINT64_C(1) << 20)
 
 enum state_result {
     STATE_DONE,
-    STATE_BAD, /* not a record, out of bounds, of another cluster, a value its table refuses, or a verdict at an
-                * incarnation that the member cannot have */
+    /* Malformed, out of bounds, from another cluster, an invalid value, or a verdict at an implausible incarnation. */
+    STATE_BAD,
     STATE_NOT_OWNER, /* the writer may not write this row */
-    STATE_AHEAD,     /* the stamp is too far in the future (merge), or its own clock is (put) */
-    STATE_OLD,       /* what is held is newer or the same */
-    STATE_FROZEN,    /* a row that is never changed once written, with other content */
+    STATE_AHEAD,     /* the timestamp (merge) or the local clock (put) is too far ahead */
+    STATE_OLD,       /* the held version is the same or newer */
+    STATE_FROZEN,    /* an immutable row exists with a different value */
     STATE_FORGED,    /* not signed by its owner (owners.h) */
-    STATE_UNPROVEN,  /* that it is its owner's is not known yet; repair brings it again */
+    STATE_UNPROVEN,  /* ownership cannot be verified yet; anti-entropy delivers the row again */
     STATE_RESULTS,
 };
 
-/* Writes a row in its own name: the next version of it. `major` is the epoch of a placement or the
- * incarnation of a verdict; more than state_major() brings back a row that was deleted of a table whose
- * rows never change; else 0. 0, STATE_BAD, STATE_NOT_OWNER, STATE_AHEAD, STATE_OLD (a placement
- * or verdict with a lower major; a name that a service with a lower ULID has; what is to be deleted is
- * not there; a row of an own table that a higher incarnation wrote; the same content in a row that is
- * never changed), STATE_FROZEN. A value equal to the held one is a write too: callers compare first. */
+/*
+ * Writes the next version of a row, with this host as its origin. `major` is the epoch of a placement or the
+ * incarnation of a verdict, and otherwise 0. In an immutable table, a `major` above state_major() recreates a
+ * deleted row. An unchanged value is still written, so callers compare first.
+ *
+ * Returns 0, STATE_BAD, STATE_NOT_OWNER, STATE_AHEAD, STATE_IMMUTABLE, or STATE_OLD if:
+ * - a placement or verdict has a lower major than the held row;
+ * - a name belongs to a service with a lower ULID;
+ * - the row to delete does not exist;
+ * - a higher incarnation wrote the row of an own table;
+ * - an immutable row already has this value.
+ */
 int state_put(struct state *s, enum table_id table, struct bytes key, struct bytes value,
               uint64_t major, int64_t expires_ms);
 int state_delete(struct state *s, enum table_id table, struct bytes key, uint64_t major);
-/* As state_delete(), but it also writes a tombstone when no row is held: the deletion then wins over an earlier write
- * that has not arrived yet. For tables that are ordered by stamps. */
+/* Like state_delete(), but also writes a tombstone if no row is held. The deletion then wins over an earlier write
+ * that has not arrived yet. Only for tables ordered by timestamp. */
 int state_delete_unseen(struct state *s, enum table_id table, struct bytes key);
 
-/* As state_put(), or state_delete() for a value of no bytes, by somebody who did not know of what is held: everybody
- * keeps that as a conflict. Of tables that are ordered by stamps. */
+/* A blind write: like state_put(), or state_delete() for an empty value, on behalf of a writer that had not seen the
+ * held row. Every replica keeps the replaced row as a conflict. Only for tables ordered by timestamp. */
 int state_replace(struct state *s, enum table_id table, struct bytes key, struct bytes value);
 
-/* The record that state_put(), or state_delete() for a value of no bytes, would write now, appended to *ret and not
- * written: it can be handed to others, and enters the registry later, if ever, by state_enter(). For tables that are
- * ordered by stamps, or by how often a row was decided about: its major is one more than that of what is held. 0, or
- * why not, as there. Its stamp is never given out again. A deletion counts as one of STATE_DRAFT_LATE later, since what
- * others have confirmed may not grow any more (src/core/gossip/membership/tombstone_gc.h). */
+/*
+ * state_draft() appends to *ret the record that state_put(), or state_delete() for an empty value, would write now,
+ * without writing it. The draft can be sent to other hosts, and takes effect only through state_commit_draft(). It
+ * is for tables ordered by timestamp or by a decision count; in the latter, its major is the held major plus one.
+ * Its timestamp is never reused. Returns the same results as state_put().
+ *
+ * A drafted deletion is postdated by STATE_DRAFT_POSTDATE, because no tombstone may be added to a period that other
+ * hosts have already confirmed (src/core/gossip/membership/tombstone_gc.h).
+ */
 #define STATE_DRAFT_LATE (60 * KITH_SEC)
 int state_draft(struct state *s, enum table_id table, struct bytes key, struct bytes value,
                 struct buf *ret);
-/* Takes in a draft, of whichever peer, as if it was written here: it is pushed to others. 0, STATE_OLD, STATE_BAD,
- * STATE_AHEAD. */
+/* Merges a draft from any peer, and pushes it like a local write. Returns 0, STATE_OLD, STATE_BAD or STATE_AHEAD. */
 int state_enter(struct state *s, struct bytes record);
-/* By this peer's clock its stamp is too far in the future: it could not enter. Also what is no record. */
+/* Whether the record's timestamp is too far ahead of the local clock to be committed. Also true for a malformed
+ * record. */
 bool state_is_ahead(const struct state *s, struct bytes record);
-/* It, or what wins over it, is held. Also of what can never be. */
+/* Whether the state holds this record or a version that wins over it. Also true for an invalid record, which can
+ * never be held. */
 bool state_includes(struct state *s, struct bytes record);
-/* This draft is about, after a restart: what is written here from now on gets later stamps. */
+/* Advances the HLC past a draft that is still pending after a restart, so that new writes get later timestamps. */
 void state_foresee(struct state *s, struct bytes record);
 
-/* Takes in a record that another peer sent. 0: it won and is held now; else an enum state_result.
- * A row that is never changed settles everywhere on its first version: another content that came later
- * is STATE_FROZEN and kept as a conflict. */
+/* Merges a record from another peer. Returns 0 if it won and is now held, else an enum state_result. An immutable
+ * row converges on its first version: a later, different value returns STATE_IMMUTABLE and is kept as a conflict. */
 int state_merge(struct state *s, struct bytes record);
-/* state_merge() for each record of a `rows` payload. Returns how many won; what became of each is
- * counted in state_merged(). False in *ret_ok: not a `rows` payload. */
+/* Calls state_merge() for each record of a `rows` payload, and returns how many won. state_merged() counts the
+ * individual results. *ret_ok is false if the payload is malformed. */
 size_t state_merge_rows(struct state *s, struct bytes payload, bool *ret_ok);
-/* How often merging had this result since start; for STATE_DONE, how many records won. */
+/* Returns how many merges have had this result since startup. STATE_DONE counts the records that won. */
 uint64_t state_merged(const struct state *s, enum state_result result);
 
-/* NULL when there is none or it is a tombstone. Rows stay readable until the next state_clock(), also
- * when they are replaced meanwhile. */
+/* Returns NULL if the row is missing or a tombstone. Rows stay valid until the next state_clock(), even if they are
+ * replaced in the meantime. */
 const struct row *state_get(const struct state *s, enum table_id table, struct bytes key);
-/* The same into *ret, without memory of this step; false: there is none. */
+/* Like state_get(), but fills *ret instead of allocating. Returns false if there is no row. */
 bool state_look(const struct state *s, enum table_id table, struct bytes key, struct row *ret);
-/* As state_get(), a tombstone too. */
+/* Like state_get(), but also returns tombstones. */
 const struct row *state_held(const struct state *s, enum table_id table, struct bytes key);
-/* What is held of it is a tombstone: there was such a row, and somebody deleted it. */
+/* Whether the key has a tombstone. */
 bool state_is_deleted(const struct state *s, enum table_id table, struct bytes key);
-/* The epoch or incarnation of what is held of it, a tombstone's as well: another write needs a higher one.
- * 0: nothing. */
+/* Returns the major version (epoch or incarnation) of the held row or tombstone, or 0 if there is none. A write
+ * needs a higher one to supersede it. */
 uint64_t state_major(const struct state *s, enum table_id table, struct bytes key);
-/* Rows of a table in key order, tombstones left out; NULL at the end. `prefix` may be empty. */
+/* Iterate over a table in key order, skipping tombstones. They return NULL at the end. `prefix` may be empty. */
 const struct row *state_first(const struct state *s, enum table_id table, struct bytes prefix);
 const struct row *state_next(const struct state *s, const struct row *row, struct bytes prefix);
-/* The same with tombstones. */
+/* The same iteration, including tombstones. */
 const struct row *state_first_held(const struct state *s, enum table_id table, struct bytes prefix);
 const struct row *state_next_held(const struct state *s, const struct row *row,
                                   struct bytes prefix);
-/* All rows of a table, tombstones left out, without memory for each: fills *row with the first when row->content is
- * NULL, else with the one behind it; false at the end. What it points to stays readable as above. */
+/* Iterates over a table without allocating, skipping tombstones. Fills *row with the first row if row->content is
+ * NULL, else with the next row. Returns false at the end. The row's data stays valid until the next state_clock(). */
 bool state_walk(const struct state *s, enum table_id table, struct row *row);
-/* Adds to each digest the hashes of the table's rows, tombstones too, by the first eight bits of their keys' hashes:
- * where two peers have the same, they hold the same rows. */
+/* state_digests() XORs the hash of each row and tombstone of a table into `ret`, indexed by the top eight bits of
+ * the key hash. Two peers with an equal digest hold the same rows in that bucket. */
 #define STATE_DIGESTS 256u
 void state_digests(const struct state *s, enum table_id table, uint64_t ret[STATE_DIGESTS]);
 size_t state_count(const struct state *s);    /* rows, tombstones included */
-uint64_t state_digest(const struct state *s); /* of all rows; equal on peers that hold the same */
+uint64_t state_digest(const struct state *s); /* equal on peers that hold the same rows */
 
 /* Rows that changed since the last call, oldest first, each once; deleted ones as tombstones. The list
  * is borrowed until the next call, its rows until the next state_clock(). Returns how many. */
 size_t state_take_changes(struct state *s, const struct row *const **ret);
 
-/* The batch being gathered. Its token is known before it is taken, so that effects can wait for it. */
+/* Returns the token of the batch being collected, so that effects can wait for the batch before it is taken. */
 uint64_t state_token(const struct state *s);
-/* What an effect that tells of any rows held here has to wait for: the newest batch that is not on disk
- * yet, 0 when all is. */
+/* Returns the token of the newest batch that is not on disk, or 0 if there is none. An effect that may expose any
+ * row must wait for this token. */
 uint64_t state_unstored(const struct state *s);
-/* How many batches are not on disk yet, the one being gathered included. */
+/* Returns the number of batches that are not on disk, including the batch being collected. */
 uint64_t state_behind(const struct state *s);
 void state_put_local(struct state *s, struct bytes name,
                      struct bytes value); /* not replicated; len 0 deletes */
-/* Adds an EFFECT_STORE that waits for nothing; false: nothing to store. */
+/* Adds an EFFECT_STORE without a wait token. Returns false if there is nothing to store. */
 bool state_take_batch(struct state *s, struct effects *out);
-/* Records to push since the last call, as encoded `rows` payloads of bounded size; false: no more. */
+/* Takes the next records to push, as one encoded `rows` payload of bounded size. Returns false if none are left. */
 bool state_take_push(struct state *s, struct buf *ret);
-/* The records that wait to be pushed, or all that were written here since the last push; in *ret until the next
- * state_clock(). Returns how many. */
+/* Lists the records that await a push, without taking them, and returns their number. *ret is valid until the next
+ * state_clock(). */
 size_t state_unpushed(struct state *s, const struct bytes **ret);
-/* The batch that must be on disk before others may hear of this row, for whoever sends rows by other
- * ways than the push list; 0: none. Only rows written here wait: others' are on their writers' disks. */
+/* Returns the token of the batch that must be on disk before this row is sent, or 0. For code that bypasses the push
+ * list. Only local writes wait: other rows are already on their writers' disks. */
 uint64_t state_row_token(const struct state *s, const struct row *row);
-/* Batches up to and including this one are on disk (EVENT_STORED). */
+/* Records that the batches up to and including `token` are on disk (EVENT_STORED). */
 void state_stored(struct state *s, uint64_t token);
-/* Storage failed: nothing is lost in memory; the rows of this batch and of those after it are stored
- * again with the next one, which comes by itself after a while (see state_deadline_wall()). */
+/* Records a storage failure. The rows of this batch and all later ones stay in memory and go into the next batch,
+ * which is retried automatically (see state_deadline_wall()). */
 void state_store_failed(struct state *s, uint64_t token);
 
-/* Storage key of a record: table, namespace, key, so that a store needs to know nothing more. */
+/* Appends a record's storage key, made of table, namespace and key. The store treats it as opaque. */
 void state_storage_key(struct buf *out, enum table_id table, struct bytes ns, struct bytes key);
 
 /* Rows that lost to a concurrent write and were kept, newest first, bounded (STATE_CONFLICTS_MAX). */
@@ -200,45 +211,48 @@ void state_storage_key(struct buf *out, enum table_id table, struct bytes ns, st
 #define STATE_CONFLICTS_KEEP (24 * KITH_HOUR)
 struct conflict {
     const struct row *row;
-    int64_t kept_ms; /* when it lost as seen here, by the wall clock */
+    int64_t kept_ms; /* local wall-clock time when the row lost */
 };
 size_t state_conflicts(const struct state *s, const struct conflict **ret);
-/* A stored local row: true when it was one of those, which is kept again. */
+/* Loads a stored local row if it is a conflict. Returns false for any other local row. */
 bool state_load_conflict(struct state *s, struct bytes name, struct bytes value);
 
-/* Deleted rows stay as tombstones, by when they were written, until everybody who may hold a stale copy holds the
- * tombstone (src/core/gossip/membership/tombstone_gc.h decides when that is so). */
+/* Returns the number of tombstones. They are indexed by deletion time, and stay until every host that may have a
+ * stale copy has the tombstone (src/core/gossip/membership/tombstone_gc.h). */
 size_t state_tombstones(const struct state *s);
-/* How many were ever taken from others so long after their row was deleted, by this clock. */
+/* state_late_tombstones() counts the tombstones that were merged at least this long after the deletion, by the local
+ * clock. */
 #define STATE_LATE_TOMBSTONE (10 * KITH_SEC)
 uint64_t state_late_tombstones(const struct state *s);
-/* The exclusive or of the hashes of those written up to a time, and how many. */
+/* Returns the XOR of the hashes of the tombstones up to `until_ms`, and their number in *ret_count. */
 uint64_t state_tombstones_until(const struct state *s, int64_t until_ms, uint64_t *ret_count);
-/* Others were notified of those up to then: what is deleted here from now on is deleted later. */
+/* Records that this host has confirmed its tombstones up to `until_ms` to other hosts. New local deletions get later
+ * times. */
 void state_confirm(struct state *s, int64_t until_ms);
-/* Drops those written up to then, for good: they are taken from nobody any more. Returns how many. */
+/* Garbage-collects the tombstones up to `until_ms`, and returns their number. Such tombstones are afterwards
+ * accepted only if they replace a held row. */
 size_t state_collect(struct state *s, int64_t until_ms);
-int64_t state_collected(const struct state *s); /* until when; 0: never */
-/* Drops those that came after that, over a stale row that had been under way for longer still: nobody else takes them,
- * so nobody ever confirms them. Returns how many. */
+int64_t state_collected(const struct state *s); /* the latest `until_ms` collected; 0: never */
+/* Drops tombstones that were accepted after their period was collected, because they replaced a stale row that had
+ * arrived late. Other hosts reject them, so they would never be confirmed. Returns their number. */
 size_t state_collect_late(struct state *s);
-/* Drops everything but members and verdicts, which say where others are, admissions, which say who they are, and
- * voters, which say who decides. For good: nobody is told. */
+/* Permanently drops all rows except members, verdicts, admissions and voters, which are needed to reach and
+ * authenticate other hosts and to know who votes. The removals are not replicated. */
 void state_start_empty(struct state *s);
-/* A stored local row, which may be the one that says so. */
+/* Loads a stored local row if it holds the value of state_collected(). */
 void state_load_collected(struct state *s, struct bytes name, struct bytes value);
 
-/* Expiry and clock: drops rows whose time has come, mends stamps. */
+/* Drops expired rows and conflicts, and repairs timestamps after a clock correction. */
 void state_time(struct state *s);
-kith_time state_deadline_wall(const struct state *s); /* wall clock; KITH_NEVER */
-/* Another peer's clock showed this just now (probe_ack.wall_ms). */
+kith_time state_deadline_wall(const struct state *s); /* wall clock, or KITH_NEVER */
+/* Records a current reading of another peer's clock (probe_ack.wall_ms). */
 void state_saw_clock(struct state *s, const struct ulid *node, int64_t wall_ms);
-/* How far this peer's clock is ahead of most others', microseconds; negative: behind. 0: by no more than
- * HLC_MAX_AHEAD. */
+/* Returns how far this peer's clock is ahead of the majority, in microseconds; negative if it is behind, and 0 if it
+ * is within HLC_MAX_AHEAD. */
 kith_time state_clock_off(const struct state *s);
-/* This peer's clock is ahead of most others' by more than HLC_MAX_AHEAD: no rows that are ordered by stamps
- * are written, placements and verdicts are. When it is repaired, state_time() stamps again what others refused
- * as too far ahead. */
+/* Whether this peer's clock is more than HLC_MAX_AHEAD ahead of the majority. Writes to tables ordered by timestamp
+ * then fail, except admissions; placements and verdicts are still written. Once the clock is corrected, state_time()
+ * restamps the rows that other hosts rejected. */
 bool state_clock_ahead(const struct state *s);
 
 #endif

@@ -21,73 +21,75 @@ struct state {
     struct state_config config;
     uint64_t sequence; /* of own rows, in this incarnation */
     struct hlc hlc;
-    bool early; /* rows were loaded that the clock does not allow */
-    kith_time
-        ran_us; /* by so much was the time ahead by which rows were stamped lately; 0: it is not known */
+    bool early;                /* rows with timestamps too far ahead were accepted */
+    kith_time ran_us;          /* how far ahead the clock of recent timestamps was; 0 if unknown */
     kith_time wall_us, now_us; /* see state_clock() */
     struct clocks clocks;
     struct table table;
-    struct blocks *blocks;      /* of contents that are not shared */
-    struct timeline leases;     /* by when they end */
-    struct timeline tombstones; /* by when they were written; those that do not say stay for ever */
-    int64_t confirmed_ms;       /* tombstones written here are later */
-    int64_t collected_ms;       /* those written up to then are gone for good */
-    uint64_t late_tombstones;   /* taken STATE_LATE_TOMBSTONE after their deletion, or later */
+    struct blocks *blocks;      /* allocator for unshared contents */
+    struct timeline leases;     /* rows by expiry time */
+    struct timeline tombstones; /* by deletion time; tombstones without one are never collected */
+    int64_t confirmed_ms;       /* new local tombstones get a later time */
+    int64_t collected_ms;       /* tombstones up to this time were garbage-collected */
+    uint64_t late_tombstones;   /* see STATE_LATE_TOMBSTONE */
     struct batch batch;
-    struct arena *views; /* rows that were handed out since the last state_clock() */
+    struct arena *views; /* rows returned since the last state_clock() */
     struct conflicts conflicts;
-    struct owners *owners;                      /* NULL: nothing is signed or checked */
+    struct owners *owners;                      /* NULL if signing and verification are off */
     struct refused_row *refused, *refused_last; /* in `views` */
     uint64_t merged[STATE_RESULTS];
-    struct arena scratch; /* of one call */
+    struct arena scratch; /* valid within one call */
 };
 
 /* ---- state.c ---- */
 
-/* The only place where a row enters the table, and the only one where a row leaves it without a successor.
- * `old`: what is held of the same key, or NULL. `own`: written here, so others are told. */
+/* All writes go through state_accept(), and all removals through state_drop(). `old` is the held version of the row,
+ * or NULL. If `own`, the row was written locally and is pushed. */
 void state_accept(struct state *s, const struct row *row, struct content *old, bool own);
 void state_drop(struct state *s, struct content *c);
-/* The same row in other bytes: no change, and what was still to be done to it stays to be done. */
+/* Replaces `old` with another encoding of the same row. Reports no change, and keeps the row's pending work. */
 void state_exchange(struct state *s, const struct row *row, struct content *old);
-/* What is held of the same key as this row; NULL: nothing. */
+/* Returns the held content with the same key as `row`, or NULL. */
 struct content *state_find(const struct state *s, const struct row *row);
-/* As a row that stays readable until the next state_clock(). */
+/* Returns the content's row, valid until the next state_clock(). */
 const struct row *state_view(const struct state *s, struct content *c);
-/* When a tombstone was written; 0: it does not say, or the row is none. Decodes into s->scratch. */
+/* Returns a tombstone's deletion time; 0 if it has none or the row is not a tombstone. Decodes into s->scratch. */
 int64_t state_deleted_ms(struct state *s, bool tombstone, struct bytes record);
-/* Views a record as a row in s->scratch, checked, unless somebody who shares contents with this state checked it
- * before. 0, STATE_BAD or STATE_NOT_OWNER. */
+/* Like row_read(), using s->scratch. Skips the validation if the record is among the shared contents. Returns 0,
+ * STATE_BAD or STATE_NOT_OWNER. */
 int state_read(struct state *s, struct row *ret, struct bytes record);
 
 /* ---- state_write.c ---- */
 
-/* This host's clock was far ahead for a while, or most others' were. What was stamped then is refused by everybody
- * else, and so would be what is stamped from now on, if stamps went on from there: they begin again at the time that
- * most others show, and what is held from that time is written once more, as of when it was written: it must not win
- * over what others have written since. */
+/*
+ * Recovers after this host's clock, or most other hosts' clocks, ran far ahead. Other hosts reject the timestamps
+ * from that period, and would reject new ones if the HLC continued from there. So, once the clock agrees with the
+ * majority, this resets the HLC and rewrites the affected rows. They get the corrected time of their original write,
+ * so that they do not win over later writes of other hosts.
+ */
 void state_repair(struct state *s);
-/* Now, but later than what was confirmed and collected, and than what others stamped. */
+/* Returns the current time, raised to at least the HLC and past the confirmed and collected times. */
 int64_t state_unconfirmed_ms(const struct state *s);
-/* The next version of an own row, a tombstone too, that says the same. */
+/* Writes a new version of an own row or tombstone, with the same content. */
 void state_write_again(struct state *s, const struct row *row);
 
-/* ---- owners.c; but for the first, only where there are s->owners ---- */
+/* ---- owners.c; all except owners_free() require s->owners ---- */
 
 void owners_free(struct state *s);
-/* Between steps: frees some of the unsigned records that nobody holds any more. */
+/* Call between steps. Frees some of the unsigned originals that have no other references. */
 void owners_sweep(struct state *s);
-/* A row of an own table that would win. `is_held`: another version is. 0, STATE_FORGED or STATE_UNPROVEN. */
+/* Verifies a row of an own table that would win the merge. `is_held`: another version of it is held. Returns 0,
+ * STATE_FORGED or STATE_UNPROVEN. */
 int owners_evaluate(struct state *s, const struct row *row, bool is_held, bool believed);
-/* It took the place of `old`, or of nothing. */
+/* Call after `row` has replaced `old`, which may be NULL. */
 void owners_accepted(struct state *s, const struct row *row, struct content *old);
 
 /* ---- forgotten.c ---- */
 
 bool forgotten_says(struct state *s, const struct row *verdict);
-/* Whether a verdict that is held says that the node which this row is about is forgotten. */
+/* Whether the row belongs to an incarnation of a node that a held verdict marks as forgotten. */
 bool forgotten_row(struct state *s, const struct row *row);
-/* A row was accepted: when it is such a verdict, drops what it forgets. */
+/* Call for each accepted row. If it is a verdict that forgets a node, drops that node's rows. */
 void forgotten_drop(struct state *s, const struct row *verdict);
 
 #endif

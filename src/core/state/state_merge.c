@@ -1,13 +1,13 @@
 #include "core/state/state_internal.h"
 
-/* ---- from others ---- */
+/* ---- records from other peers ---- */
 
 static bool has_expired(const struct state *s, const struct row *row)
 {
     return row->expires_ms != 0 && row->expires_ms <= s->wall_us / KITH_MS;
 }
 
-/* A tombstone that everybody held once, from one who has not dropped it yet. */
+/* Whether the row is a tombstone that was garbage-collected here, but not yet by its sender. */
 static bool was_collected(struct state *s, const struct row *row)
 {
     int64_t deleted_ms = state_deleted_ms(s, row_is_tombstone(row), row->record);
@@ -15,15 +15,17 @@ static bool was_collected(struct state *s, const struct row *row)
     return deleted_ms > 0 && deleted_ms <= s->collected_ms;
 }
 
-/* Its row may still be under way, since others may have had it until just now. */
+/* Whether the row is a late tombstone. Other hosts may have held the deleted row until now, so it may still be in
+ * flight. */
 static bool is_late(struct state *s, const struct row *row)
 {
     return row_is_tombstone(row) &&
            s->wall_us - state_deleted_ms(s, true, row->record) * KITH_MS >= STATE_LATE_TOMBSTONE;
 }
 
-/* A verdict that the member could hardly rise above. Whoever holds no row of the member yet judges by 0: honest
- * incarnations are small, and repair brings the row again. Whose key was revoked is not to rise. */
+/* Whether the row is a verdict at an incarnation too high for the member to refute. Without a member row, the
+ * baseline is 0: legitimate incarnations are small, and anti-entropy delivers the row again. A verdict that forgets
+ * the member is exempt, because a member with a revoked key must not refute it. */
 static bool is_absurd(struct state *s, const struct row *row)
 {
     return row->table == TABLE_ID_VERDICT &&
@@ -47,11 +49,17 @@ static int refuse_loser(struct state *s, const struct row *loser, const struct r
     return frozen ? STATE_FROZEN : STATE_OLD;
 }
 
-/* The stamp decides which write is the later one, and so much ahead it would win for a long time. That is judged by the
- * others' time where this clock is behind it; this host's stamps follow theirs only where they are surely right. An
- * admission is always taken: it says who is behind a key, and without it a host could not understand anybody. What is
- * taken although this clock does not allow it is stamped anew if that one was right (state_repair()): the others do so,
- * and theirs would never win here. */
+/*
+ * Whether to reject the row because its timestamp is so far ahead that it would win under LWW for a long time. Also
+ * updates the HLC.
+ *
+ * If the local clock is behind the majority, the limit is based on the majority's time. The HLC follows that time
+ * only if the skew is certain. Admissions are always accepted: they identify the owners of keys, and without them
+ * this host could not authenticate any peer.
+ *
+ * A row that is accepted although it is ahead of the local clock is restamped if that clock turns out to be correct
+ * (state_repair_stamps()). Other hosts restamp it too, and their versions would otherwise never win here.
+ */
 static bool is_too_early(struct state *s, const struct row *row)
 {
     enum table_rule rule = table_rule(row->table);
@@ -70,9 +78,9 @@ static bool is_too_early(struct state *s, const struct row *row)
 }
 
 enum way {
-    TOLD,     /* by another peer */
-    ENTERED,  /* a draft: it is pushed to others, as what is written here */
-    BELIEVED, /* owners_trust() */
+    TOLD,     /* received from another peer */
+    ENTERED,  /* a committed draft, pushed like a local write */
+    BELIEVED, /* owners_merge_trusted() */
 };
 
 static int merge(struct state *s, struct bytes record, enum way way)
@@ -90,7 +98,9 @@ static int merge(struct state *s, struct bytes record, enum way way)
     if (has_expired(s, &row) || forgotten_row(s, &row) || (!old && was_collected(s, &row)))
         return STATE_OLD;
     if (is_too_early(s, &row))
-        return STATE_AHEAD; /* elsewhere a stamp only breaks ties, the clock stays as it is */
+        /* Only for RULE_STAMP. In other tables the timestamp only breaks ties, so the row is accepted without
+         * advancing the HLC. */
+        return STATE_AHEAD;
     const struct row *held = old ? content_row(old, &s->scratch) : NULL;
     if (held && row_order(&row, held, &s->scratch) < 0)
         return refuse_loser(s, &row, held);
@@ -100,7 +110,7 @@ static int merge(struct state *s, struct bytes record, enum way way)
     if (held && row_conflicts(&row, held, &s->scratch))
         keep(s, held);
     s->late_tombstones += is_late(s, &row);
-    /* Drafts come from others, too, and what is pushed of own tables gets this peer's signature. */
+    /* Never push a draft of a signed table: it may come from another host, and would get this peer's signature. */
     state_accept(s, &row, old, way == ENTERED && !is_signed);
     return 0;
 }

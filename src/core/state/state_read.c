@@ -47,7 +47,7 @@ uint64_t state_major(const struct state *s, enum table_id table, struct bytes ke
     return row.version.major;
 }
 
-/* The first from here on that still has the prefix, a deleted one only if these are wanted; NULL. */
+/* Returns the first content at or after `c` that has the prefix, or NULL. Skips tombstones unless `deleted` is set. */
 static struct content *first_from(const struct state *s, struct content *c, struct bytes prefix,
                                   bool deleted)
 {

@@ -3,10 +3,10 @@
 
 #include <assert.h>
 
-/* ---- in its own name ---- */
+/* ---- local writes ---- */
 
-/* A stamp that is newer than what is held, also when its own clock was set back since that was taken
- * in: whoever writes here saw it. Zero when there is none left. */
+/* Returns a timestamp later than that of `held`, even if the clock was set back since `held` was accepted: a local
+ * write causally follows it. Returns 0 if no later timestamp exists. */
 static uint64_t next_stamp(struct state *s, const struct row *held)
 {
     uint64_t stamp = hlc_now(&s->hlc, s->wall_us);
@@ -16,7 +16,7 @@ static uint64_t next_stamp(struct state *s, const struct row *held)
     return stamp;
 }
 
-/* Whoever lets somebody in while its clock is ahead takes the others' time for it. */
+/* A host whose clock is ahead stamps admissions with the majority's time. */
 static uint64_t next_admission(const struct state *s, const struct row *held)
 {
     uint64_t stamp = hlc_from_wall(s->wall_us - clocks_off(&s->clocks));
@@ -46,7 +46,7 @@ static struct version next_version(struct state *s, enum table_rule rule, const 
     }
 }
 
-/* What can be said before a version is spent on it. */
+/* The checks that can be made before a version is allocated. */
 static int may_write(struct state *s, enum table_rule rule, const struct row *held,
                      const struct record *record, uint64_t major)
 {
@@ -76,11 +76,12 @@ int64_t state_unconfirmed_ms(const struct state *s)
 
 enum manner {
     AS_USUAL,
-    UNSEEN, /* whoever wrote it did not know of what is held */
-    AGAIN,  /* it says what is held, be that a tombstone */
+    UNSEEN, /* the writer had not seen the held row */
+    AGAIN,  /* skips precheck_write(), so a tombstone can be rewritten */
 };
 
-/* The record, encoded, as a row that would win now; *ret_old is what is held. */
+/* Completes and encodes the record, and checks that it would win now. *ret is its row, and *ret_old the held
+ * version. */
 static int compose(struct state *s, struct record *record, uint64_t major, enum manner manner,
                    struct buf *encoded, struct row *ret, struct content **ret_old)
 {
@@ -105,7 +106,7 @@ static int compose(struct state *s, struct record *record, uint64_t major, enum 
         row_build_on(record, held, &s->scratch);
     if (record->flags & ROW_TOMBSTONE) {
         record->expires_ms = held ? held->expires_ms : record->expires_ms;
-        record->deleted_ms += state_unconfirmed_ms(s); /* so nobody waits for it with those */
+        record->deleted_ms += state_unconfirmed_ms(s); /* so it is outside all confirmed periods */
     }
     record_encode(encoded, record);
     r = row_read(ret, buf_bytes(encoded), &s->config.cluster, &s->scratch);
@@ -178,7 +179,7 @@ int state_replace(struct state *s, enum table_id table, struct bytes key, struct
     return r;
 }
 
-/* ---- written now, shown later ---- */
+/* ---- drafts ---- */
 
 int state_draft(struct state *s, enum table_id table, struct bytes key, struct bytes value,
                 struct buf *ret)
@@ -191,7 +192,7 @@ int state_draft(struct state *s, enum table_id table, struct bytes key, struct b
         record.flags = ROW_TOMBSTONE;
         record.deleted_ms = STATE_DRAFT_LATE / KITH_MS;
     }
-    if (state_clock_ahead(s)) /* whatever the table: those who decide go by their clock as well */
+    if (state_clock_ahead(s)) /* for every table: the voters rely on their clocks too */
         return STATE_AHEAD;
     int r = compose(s, &record, state_major(s, table, key) + 1, AS_USUAL, ret, &row, &old);
 
@@ -221,9 +222,10 @@ void state_foresee(struct state *s, struct bytes record)
         (void)hlc_observe(&s->hlc, row.version.minor, s->wall_us);
 }
 
-/* ---- a clock that was set right ---- */
+/* ---- repair after a clock correction ---- */
 
-/* As of when it was written, by how far the time was ahead then; and later than what it was written over. */
+/* Returns the record's timestamp minus `ahead_us`. The result is capped at the current time and, within that cap, is
+ * later than the version that the record replaced. */
 static uint64_t right_stamp(struct state *s, const struct record *r, kith_time ahead_us)
 {
     uint64_t stamp = hlc_earlier(r->version.minor, ahead_us), before = r->based_on.minor;
@@ -260,7 +262,7 @@ void state_repair(struct state *s)
 
     if ((!ran_ahead && !s->early && !s->ran_us) || !clocks_agree(&s->clocks, s->wall_us))
         return;
-    /* Of a time before the last restart nothing is known but that what was written last was written by now. */
+    /* The offset is unknown if it predates the last restart. Then assume that the latest write happened just now. */
     kith_time ahead_us = s->ran_us ? s->ran_us : hlc_wall_us(s->hlc.last) - s->wall_us;
 
     if (ran_ahead)

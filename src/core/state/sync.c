@@ -1,7 +1,7 @@
 /*
- * The asking side of a session is a stack of tasks and a few questions under way. An answer turns its
- * task into others, deeper in the tree; depth first, so that the stack stays small. The session is over
- * when both are empty.
+ * On the requester's side, a session is a stack of tasks and a few requests in flight. A response replaces its task
+ * with tasks deeper in the tree. The traversal is depth-first, so the stack stays small. The session ends when no tasks
+ * or requests are left.
  */
 #include "core/state/sync.h"
 
@@ -100,7 +100,7 @@ static void start_question(struct sync *s, struct turn *t, struct sync_session *
     send(s, t, session, q);
 }
 
-/* Sends questions while there is credit; ends the session when nothing is left. */
+/* Sends requests until SYNC_CREDIT are in flight. Ends the session when no work is left. */
 static void session_go_on(struct sync *s, struct turn *t, struct sync_session *session)
 {
     size_t under_way = 0;
@@ -173,7 +173,7 @@ static struct sync_question *find_question(struct sync_session *session, uint64_
     return NULL;
 }
 
-/* An answer to no question is one that came twice or too late: what it could tell is known. */
+/* A response that matches no request is a duplicate or is late, and is ignored. */
 static void take_answer(struct sync *s, struct turn *t, const struct incoming *in)
 {
     uint64_t correlation = in->envelope->correlation;
@@ -203,8 +203,8 @@ bool sync_receive(struct sync *s, struct turn *t, const struct incoming *in)
     owners_sign(t->state); /* any row may be sent now */
     const struct member *sender = members_get(s->members, &in->envelope->sender);
     if (in->who.kind != PRINCIPAL_KIND_NODE || (sender && sender->forgotten))
-        s->counts
-            .refused++; /* what a forgotten peer holds may be older than tombstones that are gone */
+        /* A forgotten peer may hold deleted rows whose tombstones were already collected. */
+        s->counts.refused++;
     else if (is_answer(in->envelope->kind))
         take_answer(s, t, in);
     else if (answer(s, t, in))
@@ -214,7 +214,7 @@ bool sync_receive(struct sync *s, struct turn *t, const struct incoming *in)
     return true;
 }
 
-/* ---- time ---- */
+/* ---- timers ---- */
 
 static void repeat_questions(struct sync *s, struct turn *t, struct sync_session *session)
 {
@@ -251,7 +251,7 @@ void sync_overload(struct sync *s, kith_time lag_us)
     s->overload_us = lag_us;
 }
 
-/* Rows changed since the last look: those that are lacking may be on their way. */
+/* Postpones the comparison if rows have changed since the last check, because missing rows may be in flight. */
 static bool is_busy(struct sync *s, struct turn *t)
 {
     uint64_t digest = state_digest(t->state);

@@ -27,7 +27,7 @@
 #include "core/state/members.h"
 #include "core/state/turn.h"
 
-/* Mean time between comparisons with some live member; each time half to one and a half of it. */
+/* Mean interval between comparisons with a random live member. Each interval has a jitter of 50 % either way. */
 #define SYNC_EVERY         (2 * KITH_SEC)
 #define SYNC_EVERY_RARE    (30 * KITH_SEC)
 #define SYNC_QUIET         (3 * KITH_SEC)
@@ -46,15 +46,18 @@ struct sync;
 struct sync *sync_new(const struct members *members);
 void sync_free(struct sync *s);
 
-/* Compare with this member now (its bulk URI): after joining, after a heal, when it says it has more.
- * Nothing happens when that is under way, or when SYNC_SESSIONS are: then the regular comparisons do. */
+/* Starts a comparison with the member at `bulk_uri`, for example after joining, after a partition heals, or when the
+ * member reports more rows. Does nothing if that session is already open or the session limit is reached; the
+ * periodic comparisons then catch up. */
 void sync_with(struct sync *s, struct turn *t, struct bytes bulk_uri);
-bool sync_receive(struct sync *s, struct turn *t,
-                  const struct incoming *in); /* false: not its kind */
-/* In a large cluster: regular comparisons with anybody cost a connection each and are rare, and since rows
- * that are on their way would be fetched a second time, they wait until nothing has changed for
- * SYNC_QUIET, six times at most; and SYNC_SESSIONS_RARE sessions are enough. Neighbours and observers tell
- * their digests anyway and name whom to compare with. */
+/* False if the frame is not a sync message. */
+bool sync_receive(struct sync *s, struct turn *t, const struct incoming *in);
+/*
+ * Selects the mode for large clusters, where each comparison with a random member costs a connection. Periodic
+ * comparisons then run every SYNC_EVERY_RARE, with at most SYNC_SESSIONS_RARE sessions. While rows are changing, a
+ * comparison is postponed by SYNC_QUIET, at most six times, since it would fetch rows that are already in flight.
+ * This suffices because neighbours and observers exchange digests anyway, which triggers targeted comparisons.
+ */
 void sync_rarely(struct sync *s, bool rarely);
 /* `lag_us`: how long the threads of this host wait for a CPU if it is overloaded, else 0. Such a host waits
  * SYNC_TIMEOUT_LAGS times that longer for a response. It sends, and requests by key, at most SYNC_SMALL_RECORDS records
@@ -66,17 +69,16 @@ void sync_overload(struct sync *s, kith_time lag_us);
 void sync_saw_equal_digest(struct sync *s);
 void sync_time(struct sync *s, struct turn *t);
 kith_time sync_deadline(const struct sync *s);
-/* Whether this peer has completed a comparison since its start, and so has all rows that another peer had. A request
- * that was declined does not count, except with earlier releases, which do not say so. */
+/* Whether this peer has completed a comparison since its start, and so has all rows that another peer had. A
+ * declined request does not count, except with earlier releases, which do not report that they declined. */
 bool sync_has_caught_up(const struct sync *s);
 
 /* For `kith info` and tests. */
 struct sync_counts {
     uint64_t started, finished, given_up; /* sessions */
-    uint64_t asked, repeated,
-        answered;               /* questions from here, those sent again, those from others */
-    uint64_t rows_in, rows_out; /* records in answers and pushes */
-    uint64_t refused;           /* frames that made no sense */
+    uint64_t asked, repeated, answered;   /* requests sent, retransmitted, and served */
+    uint64_t rows_in, rows_out;           /* records in responses and pushes */
+    uint64_t refused;                     /* invalid or unauthorized frames */
 };
 const struct sync_counts *sync_counts(const struct sync *s);
 

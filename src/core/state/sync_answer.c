@@ -1,9 +1,9 @@
 #include "core/state/rows_internal.h"
 #include "core/state/sync_internal.h"
 
-#define RECORD_HEAD_BYTES 5u /* of MessagePack */
+#define RECORD_HEAD_BYTES 5u /* MessagePack header */
 
-/* ---- a frame's worth of records ---- */
+/* ---- filling a frame with records ---- */
 
 void load_init(struct sync_load *load, const struct sync *s, struct arena *mem)
 {
@@ -24,7 +24,7 @@ bool load_add(struct sync_load *load, const struct state *state, struct digest_i
         uint64_t wait = state_content_token(state, c);
 
         if (more.n == SYNC_PAGE_RECORDS_MAX_ITEMS)
-            continue; /* as many twins of 64 bits as that, and there is nobody to count them */
+            continue; /* needs an implausible number of 64-bit hash collisions */
         more.records[more.n++] = content_record(c);
         more.bytes += content_record(c).len + RECORD_HEAD_BYTES;
         more.wait = wait > more.wait ? wait : more.wait;
@@ -76,7 +76,7 @@ static void split(const struct digest *digest, const struct sync_node *node, str
     };
 }
 
-/* Rows of one key hash beyond what fits are left out: that needs more than 64 twins of 64 bits. */
+/* Omits rows that do not fit, which requires more than 64 rows with the same 64-bit key hash. */
 static void list_rows(const struct digest *digest, const struct sync_node *node,
                       struct sync_leaf *ret, struct arena *mem)
 {
@@ -103,8 +103,9 @@ static void list_rows(const struct digest *digest, const struct sync_node *node,
     };
 }
 
-/* Two walks at a time would carry everything twice. Of two that compare all they have, the one that holds less
- * asks: it knows best what it lacks, and a snapshot goes at its pace. */
+/* Whether to decline a comparison of the root because this peer is the requester instead; it may start that session
+ * here. Two concurrent sessions would transfer everything twice. The peer with fewer rows is the requester: it knows
+ * which rows it lacks, and it controls the rate of a snapshot. */
 static bool is_for_us_to_ask(struct sync *s, struct turn *t, const struct incoming *in,
                              const struct sync_compare *question)
 {
@@ -215,7 +216,7 @@ static bool answer_push(struct sync *s, struct turn *t, const struct incoming *i
     if (sync_push_decode(&push, in->payload, mem, &err) != 0)
         return false;
     for (uint32_t i = 0; i < push.records_n; i++)
-        (void)state_merge(t->state, push.records[i]); /* what it refuses is counted there */
+        (void)state_merge(t->state, push.records[i]); /* state_merged() counts the rejections */
     s->counts.rows_in += push.records_n;
     sync_taken_encode(out, &(struct sync_taken){0});
     turn_reply(t, in, WIRE_SYNC_TAKEN, buf_bytes(out), 0);

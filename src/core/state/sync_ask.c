@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-/* ---- lists that grow while an answer is read ---- */
+/* ---- task lists that are built from a response ---- */
 
 struct key_list {
     uint64_t *v;
@@ -20,7 +20,7 @@ static void key_add(struct key_list *list, uint64_t key)
     list->v[list->n++] = key;
 }
 
-/* The list becomes a task's. */
+/* Adds a task that takes ownership of the list, unless the list is empty. */
 static void add_keys(struct sync_session *session, enum sync_step step, struct key_list *list)
 {
     if (list->n > 0)
@@ -30,7 +30,7 @@ static void add_keys(struct sync_session *session, enum sync_step step, struct k
     *list = (struct key_list){0};
 }
 
-/* Nodes to compare are gathered into as few questions as hold them. */
+/* Batches the nodes to compare into as few requests as possible. */
 static void compare_add(struct sync_session *session, struct sync_task *task,
                         struct sync_place place)
 {
@@ -48,7 +48,7 @@ static void compare_flush(struct sync_session *session, struct sync_task *task)
         session_add(session, task);
 }
 
-/* ---- questions ---- */
+/* ---- requests ---- */
 
 static bool ask_compare(struct turn *t, struct sync_question *q, struct arena *mem)
 {
@@ -101,7 +101,7 @@ static bool ask_range(struct sync_question *q)
     return true;
 }
 
-/* The rows of the next keys; `at` moves behind those that the question carries. */
+/* Adds the rows of the task's next keys until the frame is full, and advances task->at past them. */
 static void load_keys(struct turn *t, struct sync_task *task, struct sync_load *load)
 {
     const struct table *table = state_table(t->state);
@@ -159,9 +159,9 @@ bool ask(struct sync *s, struct turn *t, struct sync_question *q)
     return asked;
 }
 
-/* ---- answers ---- */
+/* ---- responses ---- */
 
-/* What a child of a split node needs, seen from both counts. */
+/* Chooses from the row counts how to reconcile a child node: push it, stream it, or descend into it. */
 static void compare_child(struct sync_session *session, struct sync_task *compare,
                           struct sync_place place, struct digest_sum here, struct digest_sum there)
 {
@@ -203,7 +203,7 @@ static bool hear_split(struct turn *t, struct sync_session *session, struct sync
     return true;
 }
 
-/* Whether the leaf names this key hash, and with this content. */
+/* Sets *ret_key if the leaf lists this key hash, and *ret_same if the record hash matches too. */
 static void look_up(const struct sync_leaf *leaf, uint64_t key, uint64_t hash, bool *ret_key,
                     bool *ret_same)
 {
@@ -254,7 +254,8 @@ static bool hear_leaf(struct turn *t, struct sync_session *session, const struct
     struct digest_item *item = digest_from(digest, place.prefix, &walk);
     for (; item && item->key_hash <= last; item = digest_next(&walk)) {
         look_up(leaf, item->key_hash, item->hash, &named, &same);
-        if (!named && (push.n == 0 || item->key_hash != before)) /* of twins, one stands for all */
+        /* List colliding key hashes only once. */
+        if (!named && (push.n == 0 || item->key_hash != before))
             key_add(&push, item->key_hash);
         before = item->key_hash;
     }
@@ -262,7 +263,8 @@ static bool hear_leaf(struct turn *t, struct sync_session *session, const struct
     return true;
 }
 
-/* Each node that was asked about is answered once at most: an answer cannot make work for ever. */
+/* Removes the node from the task, or returns false if it was not requested. Each node is thus accepted only once,
+ * and a responder cannot create unbounded work. */
 static bool was_asked(struct sync_task *task, uint32_t depth, uint64_t prefix)
 {
     for (uint32_t i = 0; i < task->places_n; i++) {
@@ -296,7 +298,7 @@ static bool hear_diff(struct turn *t, struct sync_session *session, struct sync_
     return ok;
 }
 
-/* Merges what came; where ours stays, it is sent back. */
+/* Merges the received records, and queues a push for each row whose local version wins. */
 static void take_records(struct sync *s, struct turn *t, struct sync_session *session,
                          const struct bytes *records, uint32_t n)
 {
@@ -326,7 +328,7 @@ static bool hear_rows(struct sync *s, struct turn *t, struct sync_session *sessi
     task->at += rows.done;
     if (task->at < task->keys_n) {
         session_add(session, task);
-        task->keys = NULL; /* handed over */
+        task->keys = NULL; /* now owned by the queued task */
     }
     take_records(s, t, session, rows.records, rows.records_n);
     return true;
@@ -358,7 +360,7 @@ static bool hear_page(struct sync *s, struct turn *t, struct sync_session *sessi
 static bool hear_taken(struct sync_session *session, struct sync_task *task)
 {
     session_add(session, task);
-    task->keys = NULL; /* handed over */
+    task->keys = NULL; /* now owned by the queued task */
     return true;
 }
 

@@ -1,16 +1,16 @@
 #ifndef KITH_STATE_SYNC_INTERNAL_H
 #define KITH_STATE_SYNC_INTERNAL_H
 /*
- * The files of sync: sync.c has the sessions and their timers, sync_ask.c the requester's descent of the tree, and
- * sync_answer.c the responder. Internal to src/core/state.
+ * The files of sync: sync.c has the sessions and their timers, sync_requester.c the requester's descent of the tree,
+ * and sync_responder.c the responder. Internal to src/core/state.
  */
 #include "core/state/sync.h"
 #include "core/state/table.h"
 
-#define SYNC_COMPARE_MAX 16u /* nodes in one question */
+#define SYNC_COMPARE_MAX 16u /* tree nodes in one request */
 #define SYNC_WANT_MAX    1024u
 #define SYNC_URI_MAX     256u
-/* Streaming beats comparing when less than one row in so many is here. */
+/* A node is streamed instead of compared if the other peer has more than this many times as many rows in it. */
 #define SYNC_NEARLY_EMPTY 8u
 
 struct sync_place {
@@ -18,26 +18,26 @@ struct sync_place {
     uint64_t prefix;
 };
 
-/* What is still to be done in a session, and while it is asked for, what was asked. */
+/* A task is a unit of pending work in a session. While in flight, it is part of its request. */
 enum sync_step { STEP_COMPARE, STEP_WANT, STEP_RANGE, STEP_PUSH, STEP_PUSH_RANGE };
 
 struct sync_task {
     enum sync_step step;
-    struct sync_place
-        places[SYNC_COMPARE_MAX]; /* COMPARE: places_n; RANGE, PUSH_RANGE: the first */
+    /* COMPARE uses subtrees_n of them; RANGE and PUSH_RANGE use the first. */
+    struct sync_place places[SYNC_COMPARE_MAX];
     uint32_t places_n;
     uint64_t *keys; /* WANT, PUSH: key hashes, owned */
     uint32_t keys_n, at;
-    uint64_t from;     /* RANGE, PUSH_RANGE: go on here */
-    bool compare_then; /* RANGE: there are rows here, too */
-    bool last;         /* PUSH_RANGE: nothing is left after what is under way */
+    uint64_t from;     /* RANGE, PUSH_RANGE: the key hash at which to resume */
+    bool compare_then; /* RANGE: compare afterwards, as local rows exist too */
+    bool last;         /* PUSH_RANGE: the frame in flight is the last */
 };
 
 struct sync_question {
-    uint64_t correlation; /* 0: free */
+    uint64_t correlation; /* 0 if this entry is unused */
     enum wire_kind kind;
     struct buf payload;
-    uint64_t wait; /* store token of the newest own row in it */
+    uint64_t wait; /* store token of the newest local write in the payload */
     kith_time again_us;
     uint32_t tries;
     struct sync_task task;
@@ -48,7 +48,7 @@ struct sync_session {
     bool declined;
     char uri[SYNC_URI_MAX];
     size_t uri_len;
-    struct sync_task *tasks; /* the last is next */
+    struct sync_task *tasks; /* a stack */
     size_t tasks_n, tasks_cap;
     struct sync_question questions[SYNC_CREDIT];
 };
@@ -56,51 +56,53 @@ struct sync_session {
 struct sync {
     const struct members *members;
     struct sync_session sessions[SYNC_SESSIONS];
-    size_t open;       /* sessions that are */
-    kith_time next_us; /* regular comparison; 0: not set yet */
+    size_t open;       /* number of open sessions */
+    kith_time next_us; /* time of the next periodic comparison; 0: not set yet */
     bool rarely;
-    kith_time overload_us; /* see sync_overload() */
+    kith_time overload_us; /* see sync_set_overload() */
     bool caught_up;
-    uint64_t digest;  /* when a regular comparison was due last */
-    uint32_t put_off; /* so often, since rows were changing */
-    bool saw_equal;   /* since the previous regular comparison was due */
-    uint32_t skipped; /* regular comparisons in a row */
+    uint64_t digest;  /* of the state when a periodic comparison was last due */
+    uint32_t put_off; /* times postponed because rows were changing */
+    bool saw_equal;   /* a neighbour's digest matched in this period */
+    uint32_t skipped; /* consecutive periodic comparisons skipped */
     struct sync_counts counts;
 };
 
 /* ---- sync.c ---- */
 
-void session_add(struct sync_session *session,
-                 const struct sync_task *task);                 /* takes its keys over */
-bool sync_is_with(const struct sync *s, struct bytes bulk_uri); /* a session with it is open */
+/* Takes ownership of task->keys. */
+void session_add(struct sync_session *session, const struct sync_task *task);
+bool sync_is_with(const struct sync *s, struct bytes bulk_uri);
 
-/* ---- sync_ask.c ---- */
+/* ---- sync_requester.c ---- */
 
-/* Encodes the question for a task, or returns false when there is nothing to ask any more. */
+/* Encodes the request for q->task. Returns false if the task has nothing left to send. */
 bool ask(struct sync *s, struct turn *t, struct sync_question *q);
-/* Takes in the answer; what it leads to becomes new tasks. False: the answer makes no sense. */
+/* Processes the response to `q`, and queues the follow-up tasks. Returns false if the response is invalid. */
 bool hear(struct sync *s, struct turn *t, struct sync_session *session, struct sync_question *q,
           const struct incoming *in);
 
-/* ---- sync_answer.c ---- */
+/* ---- sync_responder.c ---- */
 
-bool answer(struct sync *s, struct turn *t, const struct incoming *in); /* false: not a question */
+/* Responds to a request. Returns false if the frame is not a valid request. */
+bool answer(struct sync *s, struct turn *t, const struct incoming *in);
 
-/* A frame's worth of records. */
+/* The records for one frame. */
 struct sync_load {
     struct bytes *records;
     uint32_t n, max;
     size_t bytes;
-    uint64_t wait; /* as in sync_question */
+    uint64_t wait; /* as in struct sync_request */
 };
 
 void load_init(struct sync_load *load, const struct sync *s, struct arena *mem);
-/* Adds the rows of one key hash, from this first one, all or none: so a cursor can stand between two
- * hashes. `walk` stands on it, and behind them afterwards. False: the frame is full. What comes first always fits. */
+/* Adds all rows with the key hash of `first`, or none of them, so that a key hash can serve as a cursor. `walk` must
+ * be at `first`, and advances past these rows. Returns false if the frame is full. The first addition always
+ * succeeds. */
 bool load_add(struct sync_load *load, const struct state *state, struct digest_item *first,
               struct digest_walk *walk);
-/* Adds the rows of a node from a key hash on. Returns true when that was the last of them, otherwise
- * *ret_next is where to go on. */
+/* Adds the rows of a subtree, starting at the key hash `from`. Returns true if all fit; otherwise *ret_next is where
+ * to resume. */
 bool load_range(struct sync_load *load, const struct state *state, struct sync_place place,
                 uint64_t from, uint64_t *ret_next);
 

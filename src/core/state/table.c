@@ -24,11 +24,11 @@ static struct row_key key_of(const struct content *c)
     return (struct row_key){content_ns(c), content_key(c)};
 }
 
-/* ---- rows whose place is not known yet ---- */
+/* ---- unsorted rows ---- */
 
-/* Kept for the next ones; after very many, given back. */
+/* The emptied list keeps its memory up to this capacity. */
 #define FRESH_KEPT 64u
-/* So many pointers are compared sooner than one place is found by keys. */
+/* Scanning this many pointers is faster than one search by key. */
 #define FRESH_SEARCHED 512u
 
 static int compare_fresh(const void *a, const void *b)
@@ -38,7 +38,7 @@ static int compare_fresh(const void *a, const void *b)
     return compare(*(struct content *const *)a, &key);
 }
 
-/* Sorted, each is found near the one before, in lines of memory that are in the cache already. */
+/* Sorts first, so that each insertion is near the previous one and hits the CPU cache. */
 static void put_in_order(struct table_rows *rows)
 {
     qsort(rows->fresh, rows->fresh_n, sizeof(struct content *), compare_fresh);
@@ -56,7 +56,7 @@ static void put_in_order(struct table_rows *rows)
     rows->fresh_cap = 0;
 }
 
-/* For whoever needs the order. It changes nothing that is seen from outside, so readers may do it too. */
+/* Returns the table's rows in key order. Sorting has no visible effect, so it is allowed on a const table. */
 static struct sorted_list *ordered(const struct table *t, enum table_id table)
 {
     struct table_rows *rows = &((struct table *)(uintptr_t)t)->rows[table];
@@ -77,7 +77,7 @@ static void add_fresh(struct table_rows *rows, struct content *c)
     rows->fresh[rows->fresh_n++] = c;
 }
 
-/* ---- life ---- */
+/* ---- lookup, insertion and removal ---- */
 
 static void rows_deinit(struct table_rows *rows)
 {
@@ -104,7 +104,7 @@ struct content *table_find(const struct table *t, enum table_id table, struct by
                            struct bytes key)
 {
     if (!t->rows[table].by_key.count && !t->rows[table].fresh_n)
-        return NULL; /* as of most tables: that spares a hash and a search among the rows of all others */
+        return NULL; /* most tables are empty; this saves a hash and a search */
 
     struct digest_walk walk;
     uint64_t hash = content_key_hash(table, ns, key);
@@ -129,8 +129,8 @@ void table_keep_readable(struct table *t, struct content *content)
     t->morgue[t->morgue_n++] = content;
 }
 
-/* A row that is signed is replaced right after it came, which need not have all others sorted. False: it is not among
- * the latest. */
+/* Signing replaces a row right after its insertion, which should not force a sort. Returns false if `old` is not
+ * among the latest unsorted rows. */
 static bool replace_fresh(struct table_rows *rows, struct content *c, const struct content *old)
 {
     for (uint32_t i = rows->fresh_n; i-- > 0 && rows->fresh_n - i <= FRESH_SEARCHED;) {
@@ -179,7 +179,7 @@ void table_drop(struct table *t, struct content *c)
     table_keep_readable(t, c);
 }
 
-/* Kept for the next step; after a step that replaced very many, given back. */
+/* The emptied list keeps its memory up to this capacity. */
 #define MORGUE_KEPT 1024u
 
 void table_bury(struct table *t)

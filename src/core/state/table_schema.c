@@ -49,7 +49,7 @@ static const struct table_schema schemas[TABLE_COUNT] = {
           CONFLICTS_KEPT, LIFETIME_DURABLE, FEEDS_NOTHING),
     TABLE(COMMAND_EVENT, &command_event_row_struct, RULE_OWN, 36, 36,
           CONFLICTS_DROPPED, LIFETIME_DURABLE, FEEDS_NOTHING),
-    /* It has the residency rules, which restrict bridges and realms. */
+    /* This table has the residency rules, which restrict bridges and realms. */
     TABLE(CLUSTER, /* by key */ NULL, RULE_STAMP, 1, STATE_KEY_MAX,
           CONFLICTS_KEPT, LIFETIME_DURABLE,
           FEEDS_CATALOG | FEEDS_HTTPS | FEEDS_BRIDGES | FEEDS_REALMS),

@@ -24,8 +24,8 @@ enum table_rule {
 /* What happens to the loser of two concurrent writes. */
 enum table_conflicts {
     CONFLICTS_DROPPED,  /* for decisions that the hosts make again anyway, such as placements */
-    CONFLICTS_KEPT,     /* for what users wrote: `kith conflicts` lists it */
-    CONFLICTS_UNDOABLE, /* it is kept, and a user can put it back */
+    CONFLICTS_KEPT,     /* for users' writes; `kith conflicts` lists the loser */
+    CONFLICTS_UNDOABLE, /* kept, and a user can restore the loser */
 };
 
 enum table_lifetime {
@@ -55,13 +55,13 @@ struct table_schema {
     unsigned feeds; /* a set of enum table_feeds */
 };
 
-/* Defined for every number, because those in a backup have not been checked. */
+/* Accepts any number, because the table numbers in a backup have not been validated. */
 const struct table_schema *table_schema(enum table_id table);
 bool table_feeds(enum table_id table, enum table_feeds what);
 
-/* Zero, or a number that no release gives to a table. */
+/* Whether the number is zero or out of range for every release. */
 bool table_is_none(enum table_id table);
-/* These two require any other number. */
+/* These two require a valid table number. */
 enum table_rule table_rule(enum table_id table);
 const struct wire_struct *table_value(enum table_id table);
 

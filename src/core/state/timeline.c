@@ -4,6 +4,7 @@
 
 #include <assert.h>
 
+/* One entry of the index. */
 struct moment {
     TREE_ENTRY(moment) by_time;
     int64_t at_ms;

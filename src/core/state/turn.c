@@ -9,7 +9,7 @@ struct ulid turn_ulid(struct turn *t)
     struct ulid id;
     kith_time wall_us = t->wall_us > 0 ? t->wall_us : 0;
 
-    /* A full millisecond lends from the next. */
+    /* If this millisecond's ids are exhausted, use the next millisecond. */
     while (ulid_next(t->ulids, &id, wall_us, t->rng) != 0)
         wall_us += KITH_MS;
     return id;

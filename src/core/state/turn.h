@@ -17,11 +17,11 @@ struct journal;
 struct loads;
 struct authority_subject;
 
-/* Who is behind a frame, decided before any part sees it. */
+/* The authenticated sender of a frame, determined before any part receives the frame. */
 struct principal {
     enum principal_kind kind;
-    struct ulid id;    /* of the certificate; zero for local */
-    struct bytes name; /* for people and for commands' author */
+    struct ulid id;    /* from the certificate; zero for a local client */
+    struct bytes name; /* for display, and as the author of commands */
 };
 
 /* A frame that passed the envelope and admission checks. */
@@ -30,20 +30,23 @@ struct incoming {
     const struct envelope *envelope;
     struct bytes payload;
     enum socket_role socket;
-    uint64_t route;    /* 0: cannot be answered */
+    uint64_t route;    /* 0 if no reply is possible */
     struct bytes from; /* text address or URI */
-    const struct authority_subject
-        *rights; /* of a client, for this step (core/control/access/authorize.h); else NULL */
-    /* Leaves out of an answer what it may not see. True: *out is to be sent in its place. NULL: it sees all. */
+    /* A client's permissions, valid for this step (core/control/access/authorize.h); else NULL. */
+    const struct authority_subject *rights;
+    /* Removes from a response the items that the client may not see. Returns true if *out replaces the payload. NULL
+     * if the client may see everything. */
     bool (*sift)(const struct authority_subject *who, enum wire_kind kind, struct bytes payload,
                  struct buf *out);
 };
 
-/* What a member can prove its cluster with to others; all zero before it is one, and without keys. */
+/* The keys with which a member proves its cluster's identity. All zero before the host is a member, and in a cluster
+ * without keys. */
 struct ring_keys {
     struct key32 issuer; /* public */
     struct key32 secret; /* of the ring */
-    /* These two are the first keys, and stay. After a rotation: the public key that hosts answer with; else zero. */
+    /* `issuer` and `secret` are the original keys, and never change. After a rotation, this is the public key that
+     * hosts present; before that it is zero. */
     struct key32 latest;
 };
 
@@ -55,23 +58,23 @@ struct turn {
     struct ulid_source *ulids;
     struct state *state;
     struct journal *journal; /* what `kith events` shows */
-    struct loads *loads;     /* how busy everybody is; may be NULL for parts that only read it */
+    struct loads *loads;     /* load reports; may be NULL for parts that only read them */
     struct effects *out;
     struct post *post;
-    const struct ring_keys *ring; /* NULL: none, as for parts that are tested alone */
+    const struct ring_keys *ring; /* may be NULL, as in unit tests of one part */
     const struct first_start
         *first_start; /* core/state/votes.h; NULL for parts that are tested alone */
-    size_t changed;   /* rows that the parts are being told of together */
+    size_t changed;   /* number of changed rows being delivered together */
 };
 
-/* A fresh ULID. The random part of a millisecond is never exhausted here: the source steps on. */
+/* Returns a new ULID. It cannot fail: if a millisecond's ids are exhausted, it uses the next millisecond. */
 struct ulid turn_ulid(struct turn *t);
 
-/* Answers a request that cannot be done. */
+/* Sends an error response. */
 void turn_fail(struct turn *t, const struct incoming *in, enum fail_code code, const char *format,
                ...) __attribute__((format(printf, 4, 5)));
 
-/* Answers a request; the answer waits for the store token `wait` (0: at once). */
+/* Sends a response once the store batch `wait` is on disk, or immediately if `wait` is 0. */
 void turn_reply(struct turn *t, const struct incoming *in, enum wire_kind kind,
                 struct bytes payload, uint64_t wait);
 

@@ -2,7 +2,7 @@
 
 #include "lib/base/arena.h"
 
-/* False: there is no set. */
+/* Returns false if there is no voter set. */
 static bool read_set(const struct state *s, struct voters_row *ret, struct arena *mem)
 {
     const struct row *row = state_get(s, TABLE_ID_VOTERS, bytes_str(VOTERS_KEY));

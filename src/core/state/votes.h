@@ -4,7 +4,7 @@
 #include "core/state/members.h"
 #include "core/wire/gen/key.h"
 
-#define VOTERS_KEY "keys" /* of its one row */
+#define VOTERS_KEY "keys" /* the key of the table's only row */
 #define VOTERS_MAX VOTERS_ROW_VOTERS_MAX_ITEMS
 
 /* A host that started empty cannot know whether its cluster exists: core/gossip/membership/first_start.h. */
@@ -14,13 +14,14 @@ enum first_start_stage {
     FIRST_START_MAY_FOUND, /* it may propose the first voter set, and nothing else */
 };
 
-struct first_start { /* a zeroed one is valid: over */
+struct first_start { /* when zeroed, the stage is FIRST_START_OVER */
     enum first_start_stage stage;
-    bool founder;      /* it started with a founder's token */
-    struct buf silent; /* the seeds that a founder waits for, as text for people */
+    bool founder;      /* the host started with a founder's token */
+    struct buf silent; /* the seeds that a founder is waiting for, as display text */
 };
 
-/* Whether this member is still the host that became that voter, with its data. NULL: no row of it has arrived. */
+/* Whether the member still has the data with which it became this voter. True if `m` is NULL, meaning that no row
+ * about it has arrived. */
 bool votes_can_cast(const struct voter *voter, const struct member *m);
 /* The size of the voter set; 0 while there is none. */
 uint32_t votes_count(const struct state *s);

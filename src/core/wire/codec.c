@@ -6,13 +6,13 @@
 
 /* ---- writing ---- */
 
-/* Called for each head and body: nearly always there is room. */
+/* The packer's write callback. It runs for every header and body, and rarely has to grow the buffer. */
 static int append(void *out, const char *data, size_t len)
 {
     struct buf *b = out;
 
     if (len == 0)
-        return 0; /* and data may be NULL */
+        return 0; /* `data` may be NULL then */
     if (b->cap - b->len < len)
         buf_reserve(b, len);
     memcpy(b->data + b->len, data, len);
@@ -130,8 +130,8 @@ void wire_encode(struct buf *out, const struct wire_struct *type, const void *v)
 struct reader {
     struct arena *mem;
     struct wire_error *err;
-    bool again; /* it was read before: its values are within their bounds */
-    bool later; /* enums may have numbers that are not known here */
+    bool again; /* the input was validated before */
+    bool later; /* accept unknown enum values */
 };
 
 static int get_struct(struct reader *r, const struct wire_struct *type, void *ret,
@@ -275,8 +275,7 @@ static int get_array(struct reader *r, const struct wire_struct *type, void *ret
     return 0;
 }
 
-/* *highest is the largest key before this one: keys that ascend, as we write them, are not
- * searched. */
+/* *highest tracks the largest key so far. Ascending keys, which the encoder produces, need no search. */
 static bool key_repeated(const msgpack_object_map *map, uint32_t at, uint64_t *highest)
 {
     uint64_t key = map->ptr[at].key.via.u64;
@@ -340,10 +339,10 @@ static int get_struct(struct reader *r, const struct wire_struct *type, void *re
     return get_map(r, type, ret, &o->via.map);
 }
 
-/* For the objects of most messages. The library's own choice is 8 KiB, which malloc() hands out less readily. */
+/* Large enough for most messages. The default of msgpack-c is 8 KiB, for which malloc() is slower. */
 #define ZONE_BYTES 768
 
-/* The value that `in` begins with, which skim() has bounded. */
+/* Decodes the value at the start of `in`, which must have passed skim(). */
 static int get(struct reader *r, const struct wire_struct *type, void *ret, struct bytes in)
 {
     msgpack_object read;
@@ -351,7 +350,7 @@ static int get(struct reader *r, const struct wire_struct *type, void *ret, stru
     size_t used = 0;
     bool ready = msgpack_zone_init(&zone, ZONE_BYTES);
 
-    assert(ready); /* as mem_alloc() */
+    assert(ready); /* out of memory is fatal, as in mem_alloc() */
     (void)ready;
     msgpack_unpack_return got = msgpack_unpack((const char *)in.data, in.len, &used, &zone, &read);
     int result = got == MSGPACK_UNPACK_SUCCESS || got == MSGPACK_UNPACK_EXTRA_BYTES

@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-#define HOST_MAX 254 /* with a last dot */
+#define HOST_MAX 254 /* including a trailing dot */
 
 static bool refuse(struct buf *why, const char *text)
 {
@@ -22,7 +22,7 @@ static bool is_among(uint8_t c, const char *set)
     return memchr(all.data, c, all.len) != NULL;
 }
 
-/* Not empty, and only letters, digits and `signs`. */
+/* Whether the text is non-empty and has only letters, digits and `symbols`. */
 static bool is_made_of(struct bytes text, const char *signs)
 {
     for (size_t i = 0; i < text.len; i++) {
@@ -34,7 +34,7 @@ static bool is_made_of(struct bytes text, const char *signs)
     return text.len > 0;
 }
 
-/* No control character but the tab, and none of `forbidden`. */
+/* Whether the text has no control character other than tab, and no character from `forbidden`. */
 static bool is_one_line(struct bytes text, const char *forbidden)
 {
     for (size_t i = 0; i < text.len; i++) {

@@ -13,11 +13,12 @@
 /* Each returns false and appends the reason to *why if a value is invalid. */
 bool config_rules_check(const struct service_spec *spec, struct buf *why); /* all rules */
 bool config_rules_bus(const struct service_spec *spec, struct buf *why);
-bool config_rules_ingress(const struct mesh_spec *mesh, struct buf *why); /* but its path */
+/* Does not check the path. */
+bool config_rules_ingress(const struct mesh_spec *mesh, struct buf *why);
 
 /* The name of a header or cookie: letters, digits, '-', '_' and '.'. */
 bool config_rules_is_token(struct bytes text);
-/* The name and the path of an ingress. A wildcard is `*.` before at least two labels. */
+/* These validate the host name and the path of an ingress. A wildcard is `*.` before at least two labels. */
 bool config_rules_is_host(struct bytes text);
 bool config_rules_is_path(struct bytes text);
 /* Whether the name or the path has a character that hosts below feature level 4 do not route. */

@@ -33,7 +33,7 @@ static bool is_absolute(struct bytes path)
     return path.len > 0 && path.data[0] == '/';
 }
 
-/* Below the root, without "." and "..". */
+/* Whether the path is absolute, is not the root, and has no "." or ".." components. */
 static bool is_mount_point(struct bytes path)
 {
     size_t slash = path.len > 1 && path.data[path.len - 1] == '/';
@@ -153,7 +153,7 @@ static bool check_ulimit(const struct ulimit_spec *u, struct buf *why)
     return true;
 }
 
-/* Any other would change the host. */
+/* Only namespaced sysctls are allowed, because any other would affect the host. */
 static bool check_sysctl(const struct service_spec *spec, struct bytes name, struct buf *why)
 {
     static const char *const of_ipc[] = {"kernel.msgmax", "kernel.msgmnb",          "kernel.msgmni",
@@ -170,7 +170,7 @@ static bool check_sysctl(const struct service_spec *spec, struct bytes name, str
                   BYTES_ARG(name));
 }
 
-/* VENDOR/CLASS=NAME, by the Container Device Interface. */
+/* VENDOR/CLASS=NAME, as defined by the Container Device Interface. */
 static bool is_cdi_name(struct bytes name)
 {
     const char *separators = "/=";

@@ -8,7 +8,7 @@
 
 /* Each returns false and appends the reason to *why if the value is invalid. */
 bool container_rules_mount(const struct mount_spec *mount, struct buf *why);
-bool container_rules_settings(const struct service_spec *spec,
-                              struct buf *why); /* with all its mounts */
+/* Also checks all mounts. */
+bool container_rules_settings(const struct service_spec *spec, struct buf *why);
 
 #endif

@@ -19,7 +19,7 @@ static struct bytes put_at(uint8_t **at, struct bytes b)
     return ret;
 }
 
-/* All keys and values one behind the other. */
+/* Copies all keys and values into one contiguous allocation. */
 static void copy_store(struct arena *mem, struct effect_store *s)
 {
     struct store_write *writes = arena_array(mem, s->writes_n, sizeof(*writes));
@@ -37,7 +37,7 @@ static void copy_store(struct arena *mem, struct effect_store *s)
     s->writes = writes;
 }
 
-/* What most steps are made of is copied directly; going by the tables takes several times as long. */
+/* The most common effects are copied by hand, because the table-driven copy takes several times as long. */
 static void copy_body(struct arena *mem, struct effect *e)
 {
     switch (e->kind) {
@@ -88,7 +88,7 @@ struct lookup_member lookup_member_copy(struct arena *mem, const struct lookup_m
     return copy;
 }
 
-/* ---- the list as a whole ---- */
+/* ---- list operations ---- */
 
 void effects_deinit(struct effects *e)
 {
@@ -163,7 +163,7 @@ void effect_subscribe(struct effects *e, struct bytes uri, bool on)
 
 void effect_log(struct effects *e, enum log_level level, const char *format, ...)
 {
-    char text[512]; /* a longer line is cut */
+    char text[512]; /* longer lines are truncated */
     va_list args;
 
     va_start(args, format);

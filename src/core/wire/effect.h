@@ -7,7 +7,7 @@
  *
  * The effect_*() functions copy their arguments. Each stamps the effect with the list's current wait token
  * (effects_wait()). Such an effect must not become visible before that store batch is on disk. src/core/peer holds it
- * back, so the shell and the simulator only get effects that are due.
+ * back, so the daemon and the simulator only get effects that are due.
  */
 #include "core/wire/gen/machine_effects.h"
 #include "core/wire/wire.h"
@@ -15,31 +15,31 @@
 #include "lib/base/arena.h"
 #include "lib/base/time.h"
 
-/* As the end of a lease: the instance needs none now, but may be given one later. */
+/* As a lease expiry, means that the instance needs no lease now but may get one later. */
 #define LEASE_UNLIMITED KITH_NEVER
 
 /* ---- reserved keys in the `meta` of a lookup_service or lookup_endpoint ---- */
 
-/* Of a registration that a previous version wrote: the name of its check, if that differs from its own. */
+/* In a registration from an earlier release: the name of its check, if that differs from the registration's name. */
 #define LOOKUP_META_CHECK "kith-check"
-/* Of such a registration for an external host: the name and address of that host. */
+/* In such a registration for an external host: the name and address of that host. */
 #define LOOKUP_META_HOST    "kith-host"
 #define LOOKUP_META_ADDRESS "kith-host-address"
 /* With partition: quorum, an instance's fencing number. */
 #define LOOKUP_META_FENCE "kith-fence"
-/* Of a service that is reached through the mesh: its address on this host. */
+/* For a service that is reached through the mesh: its address on this host. */
 #define LOOKUP_META_MESH "kith-mesh"
-/* Of a service of another cluster: the local name of that cluster. */
+/* For a service of another cluster: the local name of that cluster. */
 #define LOOKUP_META_CLUSTER "kith-cluster"
-/* "PASSING WARNING": its weight while it is passing, and while it has a warning. */
+/* "PASSING WARNING": an endpoint's weights in these two health states. */
 #define LOOKUP_META_WEIGHTS "kith-weights"
 /* Followed by an index: a tag that is too long for the list of tags. Readers put it back (fingerprint_in_order()). */
 #define LOOKUP_META_TAG "kith-tag-"
 
 /*
- * Prepared queries are reported as services without endpoints, in a namespace of their own. The name is the mark,
- * followed by the query's name in lower case. The template that matches everything has only the mark. The query's row
- * is in `meta`, with the namespace as its key.
+ * Prepared queries are reported as services without endpoints, in a separate namespace. The name is LOOKUP_QUERY_MARK
+ * followed by the query's name in lower case; the catch-all template has only the mark. The query's row is in `meta`,
+ * with the namespace as its key.
  */
 #define LOOKUP_QUERIES    "query"
 #define LOOKUP_QUERY_MARK "\n"
@@ -51,21 +51,21 @@
 struct lookup_service lookup_service_copy(struct arena *mem, const struct lookup_service *s);
 struct lookup_member lookup_member_copy(struct arena *mem, const struct lookup_member *m);
 
-struct effects { /* a zeroed one is valid and empty */
+struct effects { /* valid and empty when zeroed */
     struct effect *items;
     size_t count, cap;
-    uint64_t wait; /* stamped on what is added from now on */
+    uint64_t wait; /* the wait token for newly added effects */
     struct arena mem;
 };
 
 void effects_deinit(struct effects *e);
 void effects_reset(struct effects *e);                   /* also sets wait to 0 */
 void effects_swap(struct effects *a, struct effects *b); /* nothing is copied */
-/* Appends all of `from`, which is empty afterwards. What they point to is not copied. */
+/* Moves all effects of `from`, and their memory, to the end of `e`. `from` is empty afterwards. */
 void effects_move(struct effects *e, struct effects *from);
-uint64_t effects_wait(struct effects *e, uint64_t token); /* returns the former, to set it back */
+uint64_t effects_wait(struct effects *e, uint64_t token); /* returns the previous token */
 
-/* Appends a deep copy of *effect, wait included; returns it. The one way in for all kinds. */
+/* Appends a deep copy of an effect of any kind, keeping its own wait token. Returns the copy. */
 struct effect *effects_add(struct effects *e, const struct effect *effect);
 
 void effect_send(struct effects *e, struct bytes uri, enum wire_lane lane, struct bytes frame);

@@ -13,16 +13,15 @@
 
 #define FRAME_FORMAT 1
 /* Bits of envelope.flags. */
-#define FRAME_READS 1u /* its sender reads what this peer shows: kithd's own HTTP */
+#define FRAME_READS 1u /* the sender reads this host's lookup file: kithd's own HTTP server */
 
-/* Protocol versions that this code speaks, both ends included. */
+/* The inclusive range of supported protocol versions. */
 #define FRAME_PROTO_MIN 1
 #define FRAME_PROTO_MAX 1
 
 /*
- * No frame is larger, whatever its kind: a full batch of records, the answer about 20,000
- * instances. Each kind has a smaller limit of its own where its fields' bounds give one
- * (wire_kind_info).
+ * The size limit for all frames. It fits a full batch of records, or a response about 20,000 instances. A kind has a
+ * smaller limit if its fields' bounds imply one (wire_kind_info).
  */
 #define FRAME_MAX_BYTES (4u << 20)
 
@@ -33,21 +32,22 @@ struct frame {
 };
 
 enum {
-    FRAME_GARBAGE = 1, /* no envelope, one that breaks its bounds, a kind on another's lane */
-    FRAME_CLUSTER = 2, /* of another cluster: a re-used address, or a wrong ring */
+    FRAME_GARBAGE = 1, /* missing or invalid envelope, or the wrong lane for the kind */
+    FRAME_CLUSTER = 2, /* from another cluster: a reused address, or the wrong ring key */
     FRAME_PROTO = 3,   /* protocol ranges do not overlap: one side is too old */
     FRAME_KIND = 4,    /* a message this version does not know */
-    FRAME_SIZE = 5,    /* larger than anything of its kind */
+    FRAME_SIZE = 5,    /* exceeds the size limit of its kind */
 };
 
-/* Appends the envelope and the payload. The envelope is as its sender filled it in. */
+/* Appends the envelope, unchanged, and the payload. */
 void frame_pack(struct buf *out, const struct envelope *envelope, struct bytes payload);
 
 /*
- * Takes in apart. cluster: its own one; zero while it is not known yet, then every cluster will do.
- * A hello, and a request of a client that knows only an address, may come without a cluster. 0, or one of the
- * above and *err says why; with FRAME_CLUSTER, FRAME_PROTO and FRAME_KIND ret->envelope is filled in all the same,
- * so that the log can name the sender.
+ * Splits `in` into envelope and payload. `cluster` is the local cluster id; while it is zero, any cluster is accepted.
+ * Hellos and client requests may omit the cluster id, since their sender may know only an address.
+ *
+ * Returns 0, or one of the errors above with the reason in *err. For FRAME_CLUSTER, FRAME_PROTO and FRAME_KIND,
+ * ret->envelope is still filled in, so that the caller can log the sender.
  */
 int frame_unpack(struct frame *ret, struct bytes in, const struct ulid *cluster,
                  struct wire_error *err);
@@ -55,14 +55,14 @@ int frame_unpack(struct frame *ret, struct bytes in, const struct ulid *cluster,
 /* NULL for a kind that is not known. */
 const struct wire_kind_info *frame_kind(uint32_t kind);
 
-/* "probe"; "?" for a kind that is not known. */
+/* Returns a name such as "probe", or "?" for an unknown kind. */
 const char *frame_kind_name(uint32_t kind);
 
-/* Whether the payload is one of this kind. 0, or WIRE_BAD and *err. Allocates in mem. */
+/* Validates a payload of this kind. Returns 0, or WIRE_BAD with the reason in *err. Allocates in `mem`. */
 int frame_check_payload(uint32_t kind, struct bytes payload, struct arena *mem,
                         struct wire_error *err);
 
-/* One line: kind, envelope and payload, or what is wrong with them. For traces; not fast. */
+/* Prints the kind, envelope and payload, or the decoding error, on one line. Slow; meant for traces. */
 void frame_print(struct buf *out, struct bytes in);
 
 #endif

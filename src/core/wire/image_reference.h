@@ -7,20 +7,20 @@
 #define IMAGE_REFERENCE_LAYOUT "oci:"
 #define IMAGE_REFERENCE_LOGIN  "login="
 
-/* A container's image, after login=SECRET, and before @DIGEST if it has those. In mem. */
+/* Returns a container's reference, [login=SECRET,]IMAGE[@DIGEST], allocated in `mem`. */
 struct bytes image_reference_of(const struct container_spec *spec, struct arena *mem);
 
-/* Without its login: as a registry knows it. */
+/* Returns the reference without its login prefix, as a registry expects it. */
 struct bytes image_reference_plain(struct bytes reference);
 
-/* Sets its architectures from platforms such as linux/amd64. In mem. */
+/* Sets spec->architectures from platforms such as linux/amd64. Allocates in `mem`. */
 void image_reference_set_platforms(struct container_spec *spec, const struct bytes *platforms,
                                    uint32_t n, struct arena *mem);
 
 /* sha256:HEX; empty if the reference is not pinned. */
 struct bytes image_reference_digest(struct bytes reference);
 
-/* Without @DIGEST. */
+/* Returns the reference without @DIGEST. */
 struct bytes image_reference_name(struct bytes reference);
 
 bool image_reference_is_layout(struct bytes reference);
@@ -44,7 +44,7 @@ struct image_owner {
     struct bytes name; /* of the stack or service; safe as a file name */
 };
 
-/* IMAGE_OWNER_NONE: it is not a pushed image. The name points into `reference`. */
+/* The kind is IMAGE_OWNER_NONE unless the image is a pushed one. The name points into `reference`. */
 struct image_owner image_reference_owner(struct bytes reference);
 struct bytes image_reference_without_owner(struct bytes reference);
 bool image_reference_is_pushed(struct bytes reference);
@@ -52,8 +52,9 @@ bool image_reference_is_pushed(struct bytes reference);
 /* The stack if there is one, else the service, else the cluster. */
 struct image_owner image_reference_owner_for(struct bytes stack, struct bytes service);
 
-/* The reference that `name` has when it is pushed for `owner`. The prefixes that builders add are dropped, and the
- * default tag is added. A name that has an owner keeps it. Empty: it is a layout, is pinned, is invalid or too long. */
+/* Returns the reference that `name` has when it is pushed for `owner`. The prefixes that builders add are dropped,
+ * and the default tag is added. A name that has an owner keeps it. The result is empty if `name` is an OCI layout,
+ * is pinned, is invalid or is too long. */
 struct bytes image_reference_pushed(struct image_owner owner, struct bytes name, struct arena *mem);
 
 #endif

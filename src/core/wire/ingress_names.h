@@ -11,12 +11,12 @@ struct ingress_name ingress_names_get(const struct mesh_spec *mesh, uint32_t ind
 /* Borrows the list. */
 void ingress_names_set(struct mesh_spec *mesh, const struct ingress_name *names, uint32_t count);
 
-/* In lower case and without last dots. In mem. */
+/* Returns the normal form, allocated in `mem`: lower case, without trailing dots. */
 struct bytes ingress_name_normal(struct bytes host, struct arena *mem);
-/* Whether these have the same normal form. */
+/* Whether both names have the same normal form. */
 bool ingress_name_equal(struct bytes a, struct bytes b);
 bool ingress_name_is_wildcard(struct bytes host);
-/* Without its first label; empty if it has only one. */
+/* Returns the name without its first label; empty if it has only one. */
 struct bytes ingress_name_parent(struct bytes host);
 /* Whether the name is the domain or a subdomain of it. Both are in normal form. */
 bool ingress_name_is_in(struct bytes name, struct bytes domain);

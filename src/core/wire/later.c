@@ -4,7 +4,8 @@
 
 #include <msgpack.h>
 
-/* The elements of the map that `in` begins with, and where the first stands. False: it is none. */
+/* Parses the map header at the start of `in` into the number of entries and the offset of the first. Returns false
+ * if there is no map. */
 static bool open_map(struct bytes in, uint32_t *ret_n, size_t *ret_at)
 {
     if (in.len > 0 && (in.data[0] & 0xf0) == 0x80) {
@@ -12,14 +13,14 @@ static bool open_map(struct bytes in, uint32_t *ret_n, size_t *ret_at)
         *ret_at = 1;
         return true;
     }
-    if (in.len < 3 || in.data[0] != 0xde) /* no struct has as many fields as 0xdf is for */
+    if (in.len < 3 || in.data[0] != 0xde) /* no struct has enough fields to need map 32 (0xdf) */
         return false;
     *ret_n = (uint32_t)in.data[1] << 8 | in.data[2];
     *ret_at = 3;
     return true;
 }
 
-/* Whether a key, a number in whichever of MessagePack's forms, is a field of the type. */
+/* Whether the map key `number`, an integer in any MessagePack encoding, is a field id of the type. */
 static bool has_field(const struct wire_struct *type, struct bytes number)
 {
     uint64_t key = number.data[0];

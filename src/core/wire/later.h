@@ -9,8 +9,8 @@
 
 #include "lib/base/buf.h"
 
-/* *value is one encoded struct of this type, a map; `former` is what it replaces, as some version wrote it. Appends to
- * *value the fields of `former` that the type does not have. */
+/* Appends to *value the fields of `previous` that `type` does not define. *value is one struct of this type, encoded
+ * as a map. `previous` is the encoding that it replaces, from any release. */
 void wire_keep_later(struct buf *value, const struct wire_struct *type, struct bytes former);
 
 #endif

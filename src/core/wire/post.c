@@ -2,7 +2,7 @@
 
 #include <assert.h>
 
-/* The next frame of the kind's lane, in *out. */
+/* Builds a frame in *out with the next sequence number of the kind's lane. Returns that lane. */
 static enum wire_lane pack(struct post *p, struct buf *out, enum wire_kind kind,
                            struct bytes payload, uint64_t correlation)
 {

@@ -13,7 +13,7 @@ struct post_count {
 struct post {
     struct ulid cluster, self, boot;
     uint64_t seq[POST_LANES];
-    struct post_count made[POST_LANES]; /* by lane; what is published counts once */
+    struct post_count made[POST_LANES]; /* by lane; a published frame counts once */
 };
 
 /* Kind and lane come from the message's definition. `payload` is the encoded message. */
@@ -21,7 +21,7 @@ void post_send(struct post *p, struct effects *out, struct bytes uri, enum wire_
                struct bytes payload, uint64_t correlation);
 void post_reply(struct post *p, struct effects *out, uint64_t route, enum wire_kind kind,
                 struct bytes payload, uint64_t correlation);
-/* To a gateway of another cluster, whose CURVE public key is `gateway`. */
+/* Sends to a gateway of another cluster, whose CURVE public key is `gateway`. */
 void post_send_remote(struct post *p, struct effects *out, struct bytes uri,
                       const struct key32 *gateway, enum wire_kind kind, struct bytes payload);
 void post_publish(struct post *p, struct effects *out, enum wire_kind kind, struct bytes payload);

@@ -7,7 +7,7 @@
  */
 #include "core/wire/codec.h"
 
-/* Bytes shown of a bytes field. */
+/* Longer bytes fields are truncated. */
 #define WIRE_PRINT_BYTES 32
 
 void wire_print(struct buf *out, const struct wire_struct *type, const void *v);

@@ -13,21 +13,23 @@
 
 #define REGISTRY_LOGIN_HOST_MAX 32 /* of HOST, to leave room for a prefix */
 
-/* The registry of an image as Docker finds it: docker.io where it names none. Empty: it is not from a registry. */
+/* Returns an image's registry by Docker's rules, with docker.io as the default. Empty if the image is not from a
+ * registry. */
 struct bytes registry_login_registry(struct bytes image);
 
-/* What people type for a registry, such as https://index.docker.io/v1/, as that function returns it. In mem.
- * Empty: it is not a host. */
+/* Normalizes a registry as typed by a user, such as https://index.docker.io/v1/, to the form that
+ * registry_login_registry() returns. Allocates in `mem`. Empty if the input is not a host. */
 struct bytes registry_login_normalize(struct bytes typed, struct arena *mem);
 
-/* `prefix` may be empty. In mem. */
+/* Returns the secret's name, allocated in `mem`. `prefix` may be empty. */
 struct bytes registry_login_secret(struct bytes prefix, struct bytes registry, struct arena *mem);
 
-/* False: the value is not a login. The parts point into it. */
+/* Returns false if the value is not a login. The parts point into `value`. */
 bool registry_login_split(struct bytes value, struct bytes *ret_registry,
                           struct bytes *ret_credentials);
 
-/* The end of a message about what skopeo said: how to log in, if the registry wants that; else empty. In mem. */
+/* Returns a suffix for an error message that explains how to log in, if skopeo's `output` shows an authentication
+ * failure; else "". Allocates in `mem`. */
 const char *registry_login_advice(const char *said, struct bytes image, struct arena *mem);
 
 #endif

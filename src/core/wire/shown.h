@@ -13,13 +13,13 @@ static inline const char *member_state_shown(enum member_state state, bool resta
     return state == MEMBER_STATE_DEAD && restarting ? "restarting" : member_state_name(state);
 }
 
-/* What it has is used. */
+/* Whether the member's instances still count as available. */
 static inline bool member_state_serves(enum member_state state, bool restarting)
 {
     return state == MEMBER_STATE_ALIVE || (state == MEMBER_STATE_DEAD && restarting);
 }
 
-/* The id of the check that a host in maintenance has, and each registration on it. */
+/* The id of the check that marks a host in maintenance, and each registration on that host. */
 #define NODE_MAINTENANCE_CHECK "_node_maintenance"
 
 #endif

@@ -1,6 +1,6 @@
 #include "core/wire/skim.h"
 
-/* What a first byte says: a head of this many bytes, a body, and for containers how many values. */
+/* A decoded value header: its own size, the size of the body and, for containers, the number of values. */
 struct head {
     size_t head_bytes;
     uint64_t body_bytes;
@@ -17,7 +17,7 @@ static uint64_t big_endian(const uint8_t *p, size_t len)
     return v;
 }
 
-/* The number that follows the first byte in 1, 2 or 4 bytes; false if it is cut off. */
+/* Reads the length field of 1, 2 or 4 bytes after the first byte. Returns false if it is truncated. */
 static bool length(struct bytes in, size_t bytes, uint64_t *ret)
 {
     if (in.len < 1 + bytes)
@@ -26,7 +26,7 @@ static bool length(struct bytes in, size_t bytes, uint64_t *ret)
     return true;
 }
 
-/* str, bin and ext: a length of its own, then the bytes (and a type for ext). */
+/* For str, bin and ext: a length field, a type byte (ext only), then the body. */
 static bool head_sized(struct bytes in, size_t length_bytes, size_t type_bytes, struct head *ret)
 {
     ret->head_bytes = 1 + length_bytes + type_bytes;
@@ -50,7 +50,7 @@ static void head_container_short(uint64_t values, struct head *ret)
     ret->values = values;
 }
 
-/* The formats from 0xc0 to 0xdf, by their table in the specification. */
+/* Handles the formats 0xc0 to 0xdf of the specification. */
 static bool head_long(struct bytes in, struct head *ret)
 {
     uint8_t c = in.data[0];
@@ -95,7 +95,7 @@ static bool head_read(struct bytes in, struct head *ret)
         head_container_short(c & 0x0f, ret);
     else if (c >= 0x80 && c < 0x90)
         head_container_short((uint64_t)(c & 0x0f) * 2, ret);
-    return true; /* otherwise a small integer, which is its first byte */
+    return true; /* anything else is a fixint, which has no body */
 }
 
 int skim(struct bytes in, size_t *ret_len, const char **why)

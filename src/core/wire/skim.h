@@ -8,13 +8,12 @@
  */
 #include "lib/base/bytes.h"
 
-/* Containers within containers. A record in a message in a batch needs 8; msgpack-c's limit is 32.
- */
+/* Maximum nesting of containers. A record in a message in a batch needs 8; msgpack-c's limit is 32. */
 #define WIRE_MAX_DEPTH 16
 
 /*
- * 0: *ret_len is the length of the first value in in. Otherwise SKIM_BAD, and *why says what is
- * wrong with it (a static text).
+ * skim() returns 0 and sets *ret_len to the length of the first value of `in`, or returns SKIM_BAD with a static string
+ * in *why.
  */
 enum { SKIM_BAD = 1 };
 int skim(struct bytes in, size_t *ret_len, const char **why);

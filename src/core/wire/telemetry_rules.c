@@ -24,7 +24,7 @@ static bool skip_prefix(struct bytes *text, const char *prefix)
     return true;
 }
 
-/* How many bytes at its start are letters, digits or `signs`. */
+/* Returns the length of the prefix that consists of letters, digits and `symbols`. */
 static size_t span(struct bytes text, const char *signs)
 {
     size_t n = 0;

@@ -1,6 +1,6 @@
 #ifndef KITH_WIRE_TELEMETRY_RULES_H
 #define KITH_WIRE_TELEMETRY_RULES_H
-/* What the telemetry settings mean, and which are valid. */
+/* Validates and interprets the telemetry settings. */
 #include "core/wire/gen/telemetry.h"
 
 #define TELEMETRY_SINKS           (TELEMETRY_SINK_SYSLOG + 1)
@@ -8,16 +8,17 @@
 #define TELEMETRY_INTERVAL_MIN_MS 1000u
 #define TELEMETRY_INTERVAL_MAX_MS 3600000u
 
-/* False: the reason is appended to *why. Whether the secrets exist and the CA certificates parse is not checked. */
+/* Returns false and appends the reason to *why if the settings are invalid. Does not check that the secrets exist or
+ * that the CA certificates parse. */
 bool telemetry_rules_check(const struct telemetry_settings *s, struct buf *why);
 
-/* The sinks that are in use: a TELEMETRY_SINK_BIT() for each. Names of later versions are ignored. */
+/* Returns a TELEMETRY_SINK_BIT() for each sink in use. Ignores sink names from later releases. */
 uint32_t telemetry_rules_sinks(const struct telemetry_settings *s);
 
-/* When the sink was added; 0: it is not in use. */
+/* Returns when the sink was added, or 0 if it is not in use. */
 int64_t telemetry_rules_since_ms(const struct telemetry_settings *s, enum telemetry_sink sink);
 
-/* Appends the URL of an OTLP sink. False: it has none. */
+/* Appends the URL of an OTLP sink. Returns false if it has none. */
 bool telemetry_rules_url(struct buf *out, const struct telemetry_settings *s,
                          enum telemetry_sink sink);
 
@@ -34,7 +35,7 @@ struct syslog_address {
     uint16_t port;
 };
 
-/* *ret borrows from `text`. An empty text is /dev/log. False: it is not an address. */
+/* Parses a syslog address; empty means /dev/log. *ret borrows from `text`. Returns false if the address is invalid. */
 bool telemetry_rules_syslog(struct syslog_address *ret, struct bytes text);
 
 #endif

@@ -12,7 +12,7 @@ static bool continues(uint8_t c)
     return (c & 0xc0) == 0x80;
 }
 
-/* The bytes of the character that p starts with (1 to 4), 0 if these are no character. */
+/* Returns the length of the character at `p` (1 to 4), or 0 if it is invalid or NUL. */
 static size_t character(const uint8_t *p, size_t len)
 {
     uint8_t c = p[0];
@@ -41,7 +41,8 @@ static size_t character(const uint8_t *p, size_t len)
 
 #define EACH_BYTE(b) (UINT64_MAX / 0xff * (b))
 
-/* Eight bytes of 1 to 0x7f: none has its highest bit, and none borrows it when one is taken off each. */
+/* Whether eight bytes are all in 1 to 0x7f: none has its top bit set, either before or after subtracting 1 from
+ * each. */
 static bool eight_plain(const uint8_t *p)
 {
     uint64_t word;
@@ -50,7 +51,8 @@ static bool eight_plain(const uint8_t *p)
     return ((word | (word - EACH_BYTE(1))) & EACH_BYTE(0x80)) == 0;
 }
 
-/* How many bytes at the beginning are ASCII without NUL: all of nearly every text, eight at a time. */
+/* Returns the length of the prefix that is ASCII without NUL, testing eight bytes at a time. This fast path covers
+ * nearly all strings. */
 static size_t plain(struct bytes text)
 {
     size_t i = 0;

@@ -9,15 +9,15 @@
 
 bool wire_text_ok(struct bytes text);
 
-/* The longest start of text that has at most max bytes and cuts no character in two. */
+/* Returns the longest prefix of at most `max` bytes that does not split a character. */
 struct bytes wire_text_clip(struct bytes text, size_t max);
 
 /*
- * Text out of bytes that nobody vouches for, such as a process's output: what is not text becomes
- * U+FFFD, one for each byte, and the result has at most max bytes. Allocated in mem.
+ * Converts untrusted bytes, such as a process's output, to valid text of at most `max` bytes, allocated in `mem`. Each
+ * invalid byte becomes U+FFFD.
  */
 struct bytes wire_text_make(struct arena *mem, struct bytes raw, size_t max);
-/* The same out of a format: what is said to people is cut short rather than refused. */
+/* Like wire_text_make(), from a format string. Messages for users are truncated rather than rejected. */
 struct bytes wire_text_format(struct arena *mem, size_t max, const char *format, va_list args)
     __attribute__((format(printf, 3, 0)));
 

@@ -193,7 +193,7 @@ bool wire_equal(const struct wire_struct *type, const void *a, const void *b)
     return true;
 }
 
-/* ---- bounds, the same for both directions ---- */
+/* ---- bounds checks, for both encoding and decoding ---- */
 
 static int refuse(struct wire_error *err, const char *field, const char *why)
 {

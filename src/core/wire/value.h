@@ -15,7 +15,7 @@ struct key32 {
 int key32_compare(const struct key32 *a, const struct key32 *b); /* as memcmp */
 bool key32_is_zero(const struct key32 *k);
 
-/* Why something was refused: "probe.seq" and a few words, both static. */
+/* A validation error: the field, such as "probe.seq", and a short reason. Both strings are static. */
 struct wire_error {
     const char *field;
     const char *why;
@@ -55,7 +55,7 @@ enum __attribute__((packed)) wire_type {
  * the rule has a case for that field.
  */
 struct wire_rule {
-    /* Whether a change restarts the instance. A struct that says "restart" leaves the answer to its own fields. */
+    /* Whether a change restarts the instance. For a struct marked RESTART, the rules of its own fields decide. */
     enum __attribute__((packed)) wire_change {
         WIRE_CHANGE_LIVE,
         WIRE_CHANGE_RESTART,
@@ -87,7 +87,7 @@ struct wire_rule {
         WIRE_NEEDS_INGRESS,         /* `run` on the service that has the name */
         WIRE_NEEDS_PORT,            /* `run` on the services that have the port */
     } needs;
-    /* What its text refers to. Of a pair, this is about the value. */
+    /* The kind of object that the field's text refers to. For a pair, this describes the value. */
     enum __attribute__((packed)) wire_names {
         WIRE_NAMES_NOTHING,
         WIRE_NAMES_SERVICE,
@@ -95,8 +95,9 @@ struct wire_rule {
         WIRE_NAMES_VARIABLES, /* ${...} is expanded in it, which can name services */
         WIRE_NAMES_HOST,      /* a path, user or device of the host */
     } names;
-    uint8_t level; /* the feature level that all hosts need before it is set; 0: it has no rule */
-    uint8_t names_within; /* a bit for each `names` of this field and of those inside it */
+    /* The feature level that all hosts need before the field may be set; 0 if the field has no rule. */
+    uint8_t level;
+    uint8_t names_within; /* bit set of the `names` of this field and all nested fields */
 };
 
 /* One field, as its schema file defines it. Each process has a private, relocated copy of thousands of these, so the
@@ -106,44 +107,43 @@ struct wire_field {
     const char *path; /* STRUCT.NAME */
     const struct wire_struct *sub;
     const struct wire_enum *names;
-    int64_t min;        /* of integers that are present */
-    uint64_t max_value; /* of integers that are present */
+    int64_t min;        /* lower bound of an integer, if it is present */
+    uint64_t max_value; /* upper bound of an integer, if it is present */
     uint32_t offset;    /* in the C struct */
     uint32_t offset_n;  /* of a list's length */
     uint32_t item_size; /* of a list's items */
-    uint32_t max;       /* bytes, of str and bytes */
+    uint32_t max;       /* maximum length of a str or bytes value */
     uint32_t max_items; /* of a list */
-    uint8_t id;         /* key in a map, place (from 1) in an array */
+    uint8_t id;         /* key in a map, or 1-based position in an array */
     enum wire_type type;
     bool list;
     bool required; /* always written, refused when missing */
     bool optional; /* a pointer, NULL when absent */
     bool secret;   /* never printed */
-    bool open;     /* an enum whose later numbers are taken as they are */
+    bool open;     /* an enum that accepts unknown values */
     struct wire_rule rule;
 };
 
-/* A struct or message. A struct whose bytes are all zero is a valid, empty value of each. */
+/* Describes a struct or message. For every type, a zeroed struct is a valid, empty value. */
 struct wire_struct {
     const char *name;
     size_t size;
     const struct wire_field *fields; /* by ascending id */
     uint32_t fields_n;
-    bool array; /* a MessagePack array by place, else a map by id */
+    bool array; /* encoded as an array by position instead of a map by id */
 };
 
-/* The name of a number, "?" when it has none. */
+/* Returns the name of an enum value, or "?" if it is unknown. */
 const char *wire_enum_name(const struct wire_enum *e, uint32_t id);
 
-/* 0, or WIRE_BAD and *err says which field breaks its bounds. */
+/* Checks the bounds of all fields. Returns 0, or WIRE_BAD with the offending field in *err. */
 int wire_check(const struct wire_struct *type, const void *v, struct wire_error *err);
 
-/* The same for the one value at p (an item, if f is a list); not for structs. */
+/* Like wire_check(), for the single value at `p` (one item, if `f` is a list). Not for structs. */
 int wire_check_value(const struct wire_field *f, const void *p, struct wire_error *err);
 
 /*
- * A copy of the struct v in *ret that shares nothing with it: bytes, lists and optional structs are
- * copied into mem. ret and v have the type's size and may be the same.
+ * Deep-copies the struct `v` to *ret: bytes, lists and optional structs are copied into `mem`. `ret` may equal `v`.
  */
 void wire_copy(struct arena *mem, const struct wire_struct *type, void *ret, const void *v);
 
@@ -151,24 +151,26 @@ void wire_copy(struct arena *mem, const struct wire_struct *type, void *ret, con
 bool wire_equal(const struct wire_struct *type, const void *a, const void *b);
 bool wire_field_equal(const struct wire_field *f, const void *a, const void *b);
 
-/* The values of a field of the struct v: the items of a list, none of an absent struct, else one. */
+/* Access the values of a field of the struct `v`. A list has one per item, an absent struct none, and any other
+ * field one. */
 uint32_t wire_field_count(const struct wire_field *f, const void *v);
 const void *wire_field_item(const struct wire_field *f, const void *v, uint32_t index);
 
-/* Whether every field is at its zero value, which is then not written. */
+/* Whether every field has its zero value. Zero fields are not encoded unless they are required. */
 bool wire_is_zero(const struct wire_struct *type, const void *v);
 bool wire_field_is_zero(const struct wire_field *f, const void *v); /* v: the struct */
 
-/* For those who walk a struct by its table, as codecs, printing and views do; v is the struct. */
+/* Low-level access for table-driven code such as codecs, printing and views. `v` is the struct, `p` a value in it. */
 struct wire_list {
     const uint8_t *items; /* item_size apart */
     uint32_t n;
 };
 
 struct wire_list wire_load_list(const struct wire_field *f, const void *v);
-const void *wire_field_at(const struct wire_field *f, const void *v); /* NULL: optional, absent */
-uint64_t wire_load(const struct wire_field *f, const void *p);        /* an unsigned or enum at p */
-void wire_store(const struct wire_field *f, void *p, uint64_t v);     /* likewise, into p */
+/* NULL if optional and absent. */
+const void *wire_field_at(const struct wire_field *f, const void *v);
+uint64_t wire_load(const struct wire_field *f, const void *p);    /* unsigned integers and enums */
+void wire_store(const struct wire_field *f, void *p, uint64_t v); /* unsigned integers and enums */
 int64_t wire_load_i64(const void *p);
 struct bytes wire_load_bytes(const void *p);
 

@@ -3,17 +3,17 @@
 /* The names of time series, and the special values of a `struct metric_value` (proto/machine/shared.toml). */
 #include "core/wire/gen/machine_shared.h"
 
-#define METRIC_UNKNOWN UINT64_MAX /* the series goes on, and has no value now */
+#define METRIC_UNKNOWN UINT64_MAX /* the series exists, but has no current value */
 
-/* The prefix of the last part of a series that says whether another has an anomaly:
- * host/odd_cpu of host/cpu. */
+/* Prefixes the last component of a series that flags anomalies in another: host/odd_cpu for host/cpu. */
 #define METRIC_ANOMALY "odd_"
-/* And of one that says how much an instance needs by what it used: instance/web/0/needs_cpu. */
+/* The same kind of prefix for an instance's resource needs, estimated from its usage: instance/web/0/needs_cpu. */
 #define METRIC_NEEDS "needs_"
-/* The last part of service/NAME/starting: its instances on this host that were starting. It has values only then. */
+/* The last component of service/NAME/starting, the number of instances starting on this host. The series has values
+ * only while there are any. */
 #define METRIC_STARTING "starting"
 
-/* In a pattern * stands for one part of a series' name, between slashes. */
+/* In the pattern, * matches one slash-separated component of the series name. */
 bool metric_matches(struct bytes pattern, struct bytes series);
 
 #endif

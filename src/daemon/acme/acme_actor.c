@@ -20,8 +20,8 @@
 struct task {
     struct task *next;
     struct job *job;
-    const struct effect_acme *e; /* of the job */
-    struct name_check *check;    /* NULL: it is an order */
+    const struct effect_acme *e; /* points into `job` */
+    struct name_check *check;    /* NULL if the task is a certificate order */
     struct lego lego;
 };
 
@@ -73,7 +73,7 @@ static void release(struct acme_actor *a, const char *id)
     (void)rmdir(a->root); /* fails while there is another run */
 }
 
-/* False: *r has the result already. */
+/* Returns false if the task has already finished, with its result in *r. */
 static bool begin(struct acme_actor *a, struct task *task, struct report *r)
 {
     const struct effect_acme *e = task->e;
@@ -111,7 +111,7 @@ static void take_job(struct acme_actor *a, struct job *job)
     task_free(&a->tasks);
 }
 
-/* ---- tasks that are under way ---- */
+/* ---- running tasks ---- */
 
 static void take_answers(struct acme_actor *a)
 {
@@ -125,6 +125,7 @@ static void take_answers(struct acme_actor *a)
         name_check_answered(&result);
 }
 
+/* Returns true if the task has finished, with its result in *r. */
 static bool is_over(struct acme_actor *a, struct task *task, struct report *r)
 {
     if (task->check != NULL)
@@ -208,6 +209,7 @@ bool acme_actor_has_files(const char *data)
 zactor_t *acme_actor_new(const char *data)
 {
     struct acme_actor *a = mem_alloc(sizeof *a);
-    (void)rundir_path(a->root, data, ROOT, NULL); /* longer paths below DATA are in use already */
+    /* Cannot fail: longer paths below DATA are already in use. */
+    (void)rundir_path(a->root, data, ROOT, NULL);
     return zactor_new(actor, a);
 }

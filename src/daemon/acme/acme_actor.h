@@ -1,8 +1,9 @@
 #ifndef KITH_DAEMON_ACME_ACTOR_H
 #define KITH_DAEMON_ACME_ACTOR_H
 /*
- * The thread that does the tasks of core/control/https/ordering.h. It exists from the first task on, or if an earlier
- * daemon left a run of lego in DATA/acme. A run that the peer does not ask for within ACME_ACTOR_KEEP is removed.
+ * The thread that executes the tasks of core/control/https/ordering.h. It starts with the first task, or if an earlier
+ * daemon left a run of lego, the ACME client, in DATA/acme. A leftover run that the state machine does not request
+ * within ACME_ACTOR_KEEP is removed.
  *
  * Takes jobs (actor_message.h): EFFECT_ACME. Sends reports: EVENT_ACME.
  */

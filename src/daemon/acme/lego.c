@@ -22,7 +22,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-/* In the directory of a run. Only WORK belongs to lego's user. */
+/* File names in the directory of a run. Only WORK belongs to lego's user. */
 #define PROCESS   "process"
 #define DIRECTORY "directory"
 #define OUTPUT    "output"
@@ -30,7 +30,7 @@
 
 #define ARGS_MAX    64
 #define READ_MAX    65536
-#define TIMED_OUT   124 /* as timeout(1) exits */
+#define TIMED_OUT   124 /* exit status of timeout(1) */
 #define BY_A_SIGNAL 128
 
 static uid_t lego_user(void)
@@ -51,7 +51,7 @@ bool lego_is_installed(struct acme_result *ret, struct arena *mem)
     return false;
 }
 
-/* ---- its process ---- */
+/* ---- process ---- */
 
 static bool find_process(struct process *ret, const char *dir, struct arena *mem)
 {
@@ -96,7 +96,8 @@ void lego_remove(const char *root, const char *name)
     const char *dir = arena_printf(&mem, "%s/%s", root, name);
     if (find_process(&process, dir, &mem)) {
         kill(-process.pid, SIGKILL);
-        (void)waitpid(process.pid, NULL, 0); /* fails at once for the child of an earlier daemon */
+        /* Fails immediately for the child of an earlier daemon. */
+        (void)waitpid(process.pid, NULL, 0);
         process_close(&process);
     }
     if (access(dir, F_OK) == 0)
@@ -106,7 +107,7 @@ void lego_remove(const char *root, const char *name)
     arena_deinit(&mem);
 }
 
-/* ---- its files ---- */
+/* ---- files ---- */
 
 static bool put_file(int dir, const char *path, struct bytes text)
 {
@@ -125,7 +126,7 @@ static bool put_file(int dir, const char *path, struct bytes text)
     return written;
 }
 
-/* lego registers the key that it finds there, and the CA answers with the account that has it. */
+/* lego registers the key at this path, and the CA returns the account that has that key. */
 static const char *account_path(const struct https_settings *s, struct arena *mem)
 {
     char *host = arena_str(mem, s->directory) + strlen("https://");
@@ -166,9 +167,9 @@ static void read_end(struct buf *out, const char *dir, const char *path)
     close(fd);
 }
 
-/* ---- its start ---- */
+/* ---- starting ---- */
 
-/* As for a service's variable: without the end of its last line. */
+/* Strips the trailing newline, as is done for a service's variables. */
 static struct bytes credential(const struct effect_acme *task, uint32_t i)
 {
     struct bytes value = task->credentials[i];
@@ -228,7 +229,7 @@ static void add(struct command *c, const char *words, struct bytes value)
         c->argv[c->n++] = arena_str(c->mem, value);
 }
 
-/* It changes its directory as root, because its user cannot enter those above. */
+/* The command changes directory before it drops root, because lego's user cannot enter the parent directories. */
 static void make_command(struct command *c, const char *dir, const struct effect_acme *task)
 {
     const struct https_settings *s = &task->settings;
@@ -300,7 +301,7 @@ bool lego_start(struct lego *l, const char *root, const struct effect_acme *task
     return false;
 }
 
-/* ---- its result ---- */
+/* ---- results ---- */
 
 static void read_certificate(const char *dir, const struct effect_acme *task,
                              struct acme_result *ret, struct arena *mem)

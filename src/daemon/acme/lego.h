@@ -1,10 +1,10 @@
 #ifndef KITH_DAEMON_LEGO_H
 #define KITH_DAEMON_LEGO_H
 /*
- * One run of lego, in a directory of its own below ROOT, which only kithd can enter.
+ * One run of lego, the ACME client, in its own directory below `root`, which only kithd can enter.
  *
- * lego runs under a user id that nothing else has. The provider's variables reach it on the standard input of a shell
- * that already has that id, so they are in no file, no command line and no environment of root.
+ * lego runs under a dedicated user id. The DNS provider's variables reach it on the standard input of a shell that
+ * already has that id, so they are in no file, no command line and no environment of root.
  *
  * A run outlives the daemon, and its result stays until lego_remove(). So a restart causes no second order.
  */
@@ -14,24 +14,24 @@
 
 #define LEGO_TIMEOUT "90m" /* some DNS providers take an hour */
 
-struct lego { /* a zeroed one is valid */
+struct lego { /* valid when zeroed */
     struct process process;
     bool runs;
 };
 
-/* False: it is not, and *ret says so. */
+/* If lego is missing, returns false with the error in *ret. */
 bool lego_is_installed(struct acme_result *ret, struct arena *mem);
 
-/* Starts the run with the task's id, or finds it again. False: *ret says why not. */
+/* Starts the run with the task's id, or adopts an existing one. Returns false with the error in *ret on failure. */
 bool lego_start(struct lego *l, const char *root, const struct effect_acme *task,
                 struct acme_result *ret, struct arena *mem);
 bool lego_has_ended(struct lego *l);
 void lego_result(const char *root, const struct effect_acme *task, struct acme_result *ret,
                  struct arena *mem);
-/* It goes on running. */
+/* Does not stop the process. */
 void lego_deinit(struct lego *l);
 
-/* Kills the run in that directory of ROOT, if there is one, and removes its files. */
+/* Kills the run in the directory `name` below `root`, if there is one, and removes its files. */
 void lego_remove(const char *root, const char *name);
 
 #endif

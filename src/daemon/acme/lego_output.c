@@ -9,7 +9,7 @@
 #define STAMP       "0000/00/00 00:00:00 "
 #define RETRY_AFTER "retry after "
 #define RETRY_TIME  "0000-00-00?00:00:00" /* in UTC, with a space or a T */
-#define MESSAGE_MAX 4096                  /* that are searched */
+#define MESSAGE_MAX 4096                  /* bytes of a message that are searched */
 
 /* In a pattern, 0 is a digit and ? is any byte. */
 static bool matches(struct bytes text, const char *pattern)
@@ -38,7 +38,8 @@ static struct bytes last_message(struct bytes output)
     return output;
 }
 
-/* Some providers print the URL of a request, with its key. */
+/* Returns the length of the longest secret at the start of `text`, or 0. Some DNS providers print request URLs that
+ * contain their API key. */
 static size_t secret_at(struct bytes text, const struct bytes *secrets, uint32_t secrets_n)
 {
     size_t longest = 0;

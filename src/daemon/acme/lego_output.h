@@ -1,6 +1,7 @@
 #ifndef KITH_DAEMON_LEGO_OUTPUT_H
 #define KITH_DAEMON_LEGO_OUTPUT_H
-/* Why lego has failed, from what it printed. It has one exit status for all errors, and hides Retry-After. */
+/* Derives the cause of a failure from lego's output. lego has one exit status for all errors, and does not expose
+ * Retry-After. */
 #include "core/wire/gen/https.h"
 #include "lib/base/arena.h"
 

@@ -18,10 +18,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define PORT       80 /* a CA uses no other (RFC 8555, 8.3) */
+#define PORT       80 /* CAs use only this port (RFC 8555, 8.3) */
 #define OUTPUT_MAX 16384
 
-/* The first failure counts. */
+/* Only the first failure is recorded. */
 static void unreachable(struct name_check *c, const char *address, const char *why)
 {
     if (c->outcome != ACME_OUTCOME_DONE)

@@ -1,8 +1,8 @@
 #ifndef KITH_DAEMON_NAME_CHECK_H
 #define KITH_DAEMON_NAME_CHECK_H
 /*
- * Does what the CA will do: it resolves a name, and fetches a random challenge from port 80 of each address. An address
- * to which this host has no route is left out, since many hosts have no IPv6.
+ * Tests a name in the way that the CA will: resolves it, and fetches a random HTTP-01 challenge from port 80 of each
+ * address. An address to which this host has no route is skipped, since many hosts have no IPv6.
  *
  * getent resolves the name, because getaddrinfo() cannot be interrupted.
  */
@@ -13,9 +13,9 @@
 #include "lib/os/procfs.h"
 
 #define NAME_CHECK_ADDRESSES 32
-#define NAME_CHECK_TIME      (15 * KITH_SEC) /* to resolve, and again to fetch */
+#define NAME_CHECK_TIME      (15 * KITH_SEC) /* timeout for resolving, and again for fetching */
 
-struct name_check { /* stays where it is from its start on */
+struct name_check { /* must not move after name_check_start() */
     const struct effect_acme *task;
     struct http_get *http;
     struct process getent;
@@ -34,9 +34,9 @@ struct name_check { /* stays where it is from its start on */
 
 /* Borrows the task and `http`. */
 void name_check_start(struct name_check *c, const struct effect_acme *task, struct http_get *http);
-/* A result of `http`. */
+/* Call with each result from `http`. */
 void name_check_answered(const struct http_response *result);
-/* True: it is over, and *ret has its result. */
+/* Advances the check. Returns true once it has finished, with any error in *ret. */
 bool name_check_turn(struct name_check *c, struct acme_result *ret, struct arena *mem);
 void name_check_deinit(struct name_check *c);
 

@@ -45,7 +45,7 @@ static void move_pem(struct acme_result *ret, struct buf *text, struct arena *me
 
 /* ---- the account key ---- */
 
-/* GnuTLS gives a signed number of the least length. Frees the datum. */
+/* GnuTLS returns a signed integer of minimal length, but a JWK needs a fixed length. Frees the datum. */
 static void print_coordinate(struct buf *out, gnutls_datum_t *number)
 {
     uint8_t fixed[COORDINATE_BYTES] = {0};
@@ -105,7 +105,7 @@ struct bundle {
     gnutls_x509_privkey_t key;
 };
 
-/* The place in the chain of the key's certificate; chain_n: there is none. */
+/* Returns the index of the certificate that matches the key, or chain_n if there is none. */
 static unsigned find_leaf(const struct bundle *b)
 {
     uint8_t wanted[KEY_ID_BYTES], id[KEY_ID_BYTES];
@@ -129,7 +129,7 @@ static bool covers(gnutls_x509_crt_t leaf, struct bytes name, struct arena *mem)
     return gnutls_x509_crt_check_hostname(leaf, host) != 0;
 }
 
-/* What OpenSSL refuses at the security level that Debian sets. */
+/* Whether OpenSSL would reject the certificate at Debian's default security level. */
 static bool is_weak(gnutls_x509_crt_t leaf)
 {
     unsigned bits = 0;

@@ -1,14 +1,16 @@
 #ifndef KITH_DAEMON_PEM_H
 #define KITH_DAEMON_PEM_H
-/* Account keys and certificates, by GnuTLS. Each function fills in a result, with its texts in mem. */
+/* Handles account keys and certificates with GnuTLS. Each function fills in a result, whose strings are allocated in
+ * `mem`. */
 #include "core/wire/gen/https.h"
 #include "lib/base/arena.h"
 
-/* A new P-256 key in the only form that lego reads, and its thumbprint. */
+/* Generates a P-256 key in the only format that lego reads, and its JWK thumbprint. */
 void pem_new_account(struct acme_result *ret, struct arena *mem);
 
-/* Validates a chain and its key, in any order, for an ingress name. The result has them encoded again, so it has no
- * other text that HAProxy could take for a command. The chain is not verified: the CA may be a private one. */
+/* Validates a chain and its key, in any order, for an ingress name. They are re-encoded in the result, so it
+ * contains no other text that HAProxy could interpret as a command. The chain of trust is not verified, because the
+ * CA may be private. */
 void pem_inspect(struct acme_result *ret, struct bytes text, struct bytes name, int64_t now_s,
                  struct arena *mem);
 

@@ -18,13 +18,13 @@
 
 #define EVENTS_MAX 16
 
-struct message { /* on its way, or free */
+struct message { /* a notification or remediation step in progress */
     struct alert_sender *sender;
-    uint64_t number; /* 0: free */
+    uint64_t number; /* 0 if this entry is unused */
     void *request;   /* of http_get */
     struct program program;
     kith_time until_us;
-    bool mends; /* it is a step of healing */
+    bool mends;
 };
 
 struct alert_sender {
@@ -53,6 +53,7 @@ static void report_mended(const struct message *m, bool refused, const char *tex
     mail_send(m->sender->pipe, r);
 }
 
+/* Reports the result and frees the entry. For a notification, an empty `why` means success. */
 static void end(struct message *m, const char *why)
 {
     if (m->request != NULL)
@@ -66,9 +67,9 @@ static void end(struct message *m, const char *why)
     m->number = 0;
 }
 
-/* ---- by HTTP ---- */
+/* ---- HTTP ---- */
 
-/* People give the base URL, as in Prometheus, or the whole one. */
+/* Users may configure the base URL, as in Prometheus, or the full URL. */
 static const char *alertmanager_url(struct bytes base, struct arena *mem)
 {
     static const char path[] = "/api/v2/alerts";
@@ -116,14 +117,14 @@ static void take_results(struct alert_sender *s)
     }
 }
 
-/* ---- by mail ---- */
+/* ---- email ---- */
 
 static void on_sent(void *arg, int status, const char *why)
 {
     end(arg, status == 0 ? "" : why);
 }
 
-/* It is short enough for the socket to take it at once. */
+/* The text is short enough to fit in the socket's buffer. */
 static void hand_over(int fd, struct bytes text)
 {
     while (text.len > 0) {
@@ -131,7 +132,7 @@ static void hand_over(int fd, struct bytes text)
         if (n < 0 && errno == EINTR)
             continue;
         if (n <= 0)
-            return; /* the program ends without all of it, and says so */
+            return; /* sendmail reports the failure when it exits */
         text = bytes_of(text.data + n, text.len - (size_t)n);
     }
 }
@@ -159,7 +160,7 @@ static void mail(struct message *m, const struct effect_notify *e, const struct 
     arena_deinit(&mem);
 }
 
-/* ---- steps of healing ---- */
+/* ---- remediation steps ---- */
 
 static void on_mended(void *arg, int status, const char *why)
 {
@@ -188,7 +189,7 @@ static void on_hook_ended(void *arg, int status, const char *why)
     on_mended(m, status, text);
 }
 
-/* False: it cannot be done here, with the reason in *ret_why. What the plan points to is in mem. */
+/* Builds the step's command in `mem`. Returns false, with the reason in *ret_why, if this host cannot run it. */
 static bool remediator_plan(const struct remediator_config *config, const struct effect_mend *e,
                             struct program_plan *ret, const char **ret_why, struct arena *mem)
 {
@@ -229,7 +230,7 @@ static void mend(struct message *m, const struct effect_mend *e)
 
 /* ---- the actor ---- */
 
-/* NULL: there is no place, and that was reported. */
+/* If all entries are in use, reports the failure and returns NULL. */
 static struct message *place(struct alert_sender *s, uint64_t number, bool mends, kith_time for_us)
 {
     static const char why[] = "too many notifications are in progress";

@@ -26,7 +26,7 @@ struct remediator_config { /* all borrowed */
     const char *hook; /* NULL: none */
 };
 
-#define ALERT_SENDER_MAX  8u /* at a time: there are no more receivers */
+#define ALERT_SENDER_MAX  8u /* concurrent operations; as many as there can be receivers */
 #define ALERT_SENDER_TIME (30 * KITH_SEC)
 
 zactor_t *alert_sender_new(const struct remediator_config *mender); /* borrowed */

@@ -8,9 +8,9 @@
  */
 #include "daemon/actor_message.h"
 
-zactor_t *log_actor_new(const char *data); /* DATA; borrowed */
+zactor_t *log_actor_new(const char *data); /* borrows the path of the data directory */
 
-/* What the actor reports for a job. */
+/* Executes one request synchronously. The caller owns the report. */
 struct report *log_actor_answer(const char *data, const struct effect_read_log *request);
 
 #endif

@@ -17,8 +17,8 @@
 #define WATCHED (IN_MODIFY | IN_CREATE | IN_MOVED_TO | IN_DELETE_SELF | IN_ONESHOT | IN_ONLYDIR)
 
 struct cursor {
-    struct ulid instance; /* first: it is the key */
-    int watch;            /* -1: the directory has to be looked at */
+    struct ulid instance; /* must be first: it is the sort key */
+    int watch;            /* inotify watch; -1 if the directory must be rescanned */
     bool positioned;
     bool gone; /* the directory was removed */
     uint64_t saved, settling, sent, read, end;
@@ -83,7 +83,7 @@ static uint64_t load_position(const struct log_cursors *c, const struct cursor *
     return offset;
 }
 
-/* In place, which needs no space on a full disk, and unsynced. A write that is lost only repeats lines. */
+/* Overwrites the file in place, which works on a full disk, and does not sync. A lost write only repeats lines. */
 static void save_position(const struct log_cursors *c, struct cursor *k, uint64_t offset)
 {
     int fd = offset == k->saved ? -1 : open_position(c, k, O_WRONLY | O_CREAT);
@@ -194,7 +194,7 @@ static void load_source(struct cursor *k, const char *dir)
     k->source = source;
 }
 
-/* Output without a source waits for one, since its service may have opted out. */
+/* Output is not shipped until its source is known, since its service may have opted out. */
 static void look_at(const struct log_cursors *c, struct cursor *k)
 {
     char dir[RUNDIR_PATH_MAX];
@@ -281,7 +281,7 @@ static int read_records(const struct log_cursors *c, struct cursor *k, struct fi
         return 0;
     }
     if (!rundir_path(dir, c->run, ulid_text(&k->instance).s, NULL) || !outlog_reader_open(&r, dir))
-        return 0; /* it is being removed, which the next look finds */
+        return 0; /* the directory is being removed; the next scan detects that */
     r.hold_ms = clock_wall_us() / KITH_MS;
     outlog_reader_seek(&r, k->sent, UINT64_MAX);
     while (!f->batch->full && (rc = outlog_reader_next(&r, &record)) > 0)

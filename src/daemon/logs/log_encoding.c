@@ -10,8 +10,8 @@
 #include <syslog.h>
 #include <time.h>
 
-#define SYSLOG_SD_ID                                                                               \
-    "kith@32473" /* Kith has no enterprise number; this is the example of RFC 5612 */
+/* Kith has no enterprise number; this is the example number of RFC 5612. */
+#define SYSLOG_SD_ID    "kith@32473"
 #define SYSLOG_HOST_MAX 255
 #define SYSLOG_APP_MAX  48
 #define SYSLOG_PART_END " partial=\"true\"] "
@@ -107,7 +107,7 @@ static void network_header(struct buf *out, const struct line *l)
                log_stream_name(l->record->stream));
 }
 
-/* Up to the end of its structured data, which stays open. */
+/* Writes the header and the structured data, without the closing bracket. */
 static void syslog_header(struct buf *out, enum log_framing framing, const struct line *l)
 {
     buf_printf(out, "<%d>", LOG_DAEMON | priority_of(l));
@@ -141,8 +141,8 @@ static void syslog_messages(struct log_messages *out, enum log_framing framing,
         buf_append(&out->data, header.data, header.len);
         buf_str(&out->data, end);
         buf_append(&out->data, part.data, part.len);
-        /* Receivers strip it. It separates messages on a local stream, and makes an HTTP server at a mistyped port
-         * respond, which reveals the mistake. */
+        /* Receivers strip the newline. It separates messages on a local stream, and makes an HTTP server at a
+         * mistyped port respond, which reveals the mistake. */
         buf_byte(&out->data, '\n');
         end_message(out);
         if (part.len == rest.len)
@@ -155,7 +155,7 @@ static void syslog_messages(struct log_messages *out, enum log_framing framing,
 
 /* ---- journald ---- */
 
-/* In the binary form, so that no value can pass for another field. */
+/* Uses the binary form, so that a value cannot inject another field. */
 static void journal_field(struct buf *out, const char *name, struct bytes value)
 {
     buf_printf(out, "%s\n", name);
@@ -221,7 +221,7 @@ static void otlp_record(struct buf *out, const struct line *l, int64_t wall_ms)
 
     otlp_time(out, RECORD_TIME, r->time_ms * KITH_MS);
     otlp_time(out, RECORD_OBSERVED, wall_ms * KITH_MS);
-    /* Backends derive the severity of other lines from their text, which a stream does not tell. */
+    /* For other lines the stream does not imply a severity, so backends derive it from the text. */
     if (r->stream == LOG_STREAM_KITH)
         protobuf_varint(out, RECORD_SEVERITY, SEVERITY_WARN);
     size_t body = protobuf_begin(out, RECORD_BODY);

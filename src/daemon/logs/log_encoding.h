@@ -1,13 +1,14 @@
 #ifndef KITH_DAEMON_LOGS_LOG_ENCODING_H
 #define KITH_DAEMON_LOGS_LOG_ENCODING_H
 /*
- * The forms in which receivers get the output of instances. A gap is a line of the stream `kith` that says what is
- * missing. The priorities are those of Docker's drivers: info for standard output and err for standard error. No I/O.
+ * Encodes the output of instances for syslog, journald and OTLP. A gap becomes a line in the stream `kith` that
+ * describes the missing output. The priorities are those of Docker's drivers: info for standard output and err for
+ * standard error. No I/O.
  */
 #include "core/wire/gen/telemetry.h"
 #include "daemon/logs/log_cursors.h"
 
-/* rsyslog cuts messages at 8096 bytes by default, so a longer line is sent in parts. */
+/* rsyslog truncates messages at 8096 bytes by default, so a longer line is sent in parts. */
 #define LOG_SYSLOG_BYTES 8000
 
 enum log_framing {
@@ -17,14 +18,15 @@ enum log_framing {
     LOG_FRAMING_JOURNAL, /* https://systemd.io/JOURNAL_NATIVE_PROTOCOL/ */
 };
 
-struct log_messages { /* a zeroed one is empty */
-    struct buf data;  /* one after the other */
-    struct buf ends;  /* size_t: the offset after each */
+struct log_messages { /* empty when zeroed */
+    struct buf data;  /* the concatenated messages */
+    struct buf ends;  /* array of size_t: the end offset of each message */
 };
 
 void log_messages_deinit(struct log_messages *m);
 
-/* Appends a message for each record. Control characters are escaped for syslog, whose files people print. */
+/* Appends a message for each record. Control characters are escaped for syslog, because its files are displayed on
+ * terminals. */
 void log_encode_messages(struct log_messages *out, enum log_framing framing,
                          const struct log_batch *batch, const struct effect_telemetry *config);
 

@@ -7,11 +7,11 @@
 struct stored_log {
     struct ulid instance;
     const char *dir;
-    struct run_source source; /* without a service: an earlier release wrote the directory */
+    struct run_source source; /* has no service if an earlier release wrote the directory */
     bool running;
-    uint64_t bytes, disk_bytes; /* of its output; with its marks */
+    uint64_t bytes, disk_bytes; /* size of the output alone, and with its metadata */
     int64_t first_ms, last_ms;
-    int64_t oldest_end_ms; /* the last output of its oldest segment */
+    int64_t oldest_end_ms; /* time of the last output in the oldest segment */
 };
 
 struct stored_logs {
@@ -19,10 +19,11 @@ struct stored_logs {
     size_t count;
 };
 
-/* Reads only whose they are, and allocates in `mem`. */
+/* Lists the directories and their sources, without sizes or times. Allocates in `mem`. */
 struct stored_logs log_inventory_list(const char *run, struct arena *mem);
 
-/* Fills in the sizes and times. False: it has no output files, and the times are those of the directory. */
+/* Fills in the sizes and times. Returns false if there are no output files; the times are then the directory's
+ * mtime. */
 bool log_inventory_measure(struct stored_log *log);
 
 #endif

@@ -56,7 +56,7 @@ static void trim_former(struct former *f, uint64_t max_bytes, int64_t oldest_ms)
     (void)log_inventory_measure(&f->log);
 }
 
-/* Returns when more of it expires. */
+/* Removes the expired output, and returns the time of the log's next expiry. */
 static int64_t expire_former(struct former *f, int64_t wall_ms)
 {
     int64_t age_ms = f->log.source.logs.age_us / 1000;
@@ -73,7 +73,7 @@ static int64_t expire_former(struct former *f, int64_t wall_ms)
     return (age_ms ? f->log.oldest_end_ms + age_ms : gone_ms) + 1;
 }
 
-/* What does not fit uses up the allowance, so that nothing older is kept in its place. */
+/* A log that does not fit uses up the whole allowance, so that no older log is kept in its place. */
 static void charge(struct allowance *left, struct former *f, bool by_size)
 {
     if (f->removed)

@@ -1,13 +1,13 @@
 #ifndef KITH_DAEMON_LOGS_LOG_RETENTION_H
 #define KITH_DAEMON_LOGS_LOG_RETENTION_H
 /*
- * Enforces the retention for instances that do not run; kith-run does so for the others. The oldest output goes first.
+ * Enforces log retention for exited instances; kith-run does so for running ones. The oldest output is removed first.
  *
- * - Output expires at its service's age. Without one, it expires LOG_FORMER_AGE_MS after the instance exited.
- * - The last instance of each slot keeps all that it has, because it may be waiting for its restart.
- * - The other instances of a service share the service's size, and number at most LOG_FORMER_OF_SERVICE.
- * - A host keeps LOG_FORMER_OF_HOST instances, and LOG_FORMER_BYTES of those whose service sets no size.
- * - Of the directories that name no service, it keeps the last LOG_FORMER_UNNAMED.
+ * - Output expires at its service's age limit or, without one, LOG_EXITED_AGE_MS after the instance exited.
+ * - The last instance of each slot is exempt from the service's limits below, because it may be about to restart.
+ * - The other instances of a service share its size limit, and number at most LOG_EXITED_PER_SERVICE.
+ * - A host keeps LOG_EXITED_PER_HOST instances, and LOG_EXITED_BYTES for services without a size limit.
+ * - Of the directories that name no service, a host keeps the last LOG_EXITED_UNNAMED.
  */
 #include <stdint.h>
 
@@ -17,7 +17,7 @@
 #define LOG_FORMER_BYTES      (UINT64_C(1) << 30)
 #define LOG_FORMER_UNNAMED    64
 
-/* `run` is DATA/run, where nothing may start meanwhile. Returns when the next output expires; INT64_MAX: none does. */
+/* `run` is DATA/run; no instance may start during the call. Returns when the next output expires, or INT64_MAX. */
 int64_t log_retention_sweep(const char *run, int64_t wall_ms);
 
 #endif

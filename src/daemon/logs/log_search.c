@@ -7,11 +7,11 @@
 
 #include <string.h>
 
-#define WINDOW_BYTES                                                                               \
-    (UINT64_C(2) * LOG_RECORD_TEXT_MAX) /* read at a time when searching backwards */
-#define RECORDS_MAX LOG_PAGE_RECORDS_MAX_ITEMS
-#define STAMP_ROOM  sizeof(struct rfc3339)
-#define ESCAPE      0x1b
+/* The amount that is read at a time when searching backwards. */
+#define WINDOW_BYTES (UINT64_C(2) * LOG_RECORD_TEXT_MAX)
+#define RECORDS_MAX  LOG_PAGE_RECORDS_MAX_ITEMS
+#define STAMP_ROOM   sizeof(struct rfc3339)
+#define ESCAPE       0x1b
 
 struct search {
     const struct effect_read_log *request;
@@ -45,7 +45,7 @@ static bool next_record(struct search *s, struct log_record *ret)
     return rc > 0;
 }
 
-/* ---- as bytes ---- */
+/* ---- responses as raw bytes ---- */
 
 static bool begins_line(struct search *s, uint64_t offset)
 {
@@ -57,7 +57,7 @@ static bool begins_line(struct search *s, uint64_t offset)
     return !next_record(s, &before) || before.gap || before.text.data[0] == '\n';
 }
 
-/* Like the plain bytes, they end before a gap. */
+/* Prefixes each line with its timestamp. Stops before a gap, as a plain read does. */
 static void read_stamped(struct search *s, uint64_t from, struct buf *out)
 {
     bool begins = begins_line(s, from);
@@ -92,7 +92,7 @@ static void read_bytes(struct search *s)
     buf_deinit(&out);
 }
 
-/* ---- as records ---- */
+/* ---- responses as records ---- */
 
 static bool is_of_stream(enum log_stream wanted, enum log_stream stream)
 {
@@ -112,7 +112,7 @@ static size_t control_sequence_len(const uint8_t *text, size_t len)
     return at < len && text[at] >= '@' && text[at] <= '~' ? at + 1 : 0;
 }
 
-/* As regex_find(). A line also matches as it looks without its colours. */
+/* Like regex_find(), but also tries the line without its colour escape sequences. */
 static int find_in_line(const struct regex *pattern, struct bytes line)
 {
     int found = regex_find(pattern, line, LOG_SEARCH_LINE_STEPS);
@@ -178,7 +178,7 @@ static void search_forwards(struct search *s)
     s->answer->next = s->reader.next;
 }
 
-/* Copies the records that end at or before `before`, of one window. */
+/* Copies one window of the records that end at or before `before`. */
 static struct buf read_window(struct search *s, uint64_t before, struct arena *mem)
 {
     struct buf window = {0};

@@ -8,9 +8,10 @@
 #include "core/wire/event.h"
 
 #define LOG_SEARCH_US         (50 * KITH_MS)
-#define LOG_SEARCH_LINE_STEPS 5000000u /* of a regular expression on one line */
+#define LOG_SEARCH_LINE_STEPS 5000000u /* limit for matching a regular expression on one line */
 
-/* `dir` is the run directory. Fills in *ret from `offset` on, and allocates in `mem`. */
+/* `dir` is the run directory. Fills in the result fields of *ret (`offset` and those after it), and allocates in
+ * `mem`. */
 void log_search(const char *dir, const struct effect_read_log *request, struct event_log_read *ret,
                 struct arena *mem);
 

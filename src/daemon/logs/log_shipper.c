@@ -42,7 +42,7 @@ static bool read_batch(struct shipper *s)
     return s->batch.records > 0;
 }
 
-/* False: the task is to stop. With `idle`, it sleeps until an instance prints. */
+/* Returns false if the task must stop. With `idle`, sleeps until an instance prints. */
 static bool await_output(const struct shipper *s, bool idle)
 {
     struct pollfd fds[] = {{.fd = s->task->stop_fd, .events = POLLIN},
@@ -55,7 +55,8 @@ static bool await_output(const struct shipper *s, bool idle)
 
 /* ---- OTLP ---- */
 
-/* Other errors, such as a wrong token or URL, say nothing about the records. They wait on disk until that is fixed. */
+/* Whether the receiver rejected the records themselves. After other errors, such as a wrong token or URL, the
+ * records wait on disk until the error is fixed. */
 static bool blames_records(const struct otlp_outcome *o)
 {
     return o->status == 400 || o->status == 413 || o->status == 422;
@@ -147,7 +148,7 @@ static bool send_batch(struct socket_shipper *s)
     return true;
 }
 
-/* False: the connection has failed. */
+/* Returns false if the connection has failed. */
 static bool ship_to_socket(struct socket_shipper *s)
 {
     if (!is_settled(s) && !log_socket_intact(&s->socket))

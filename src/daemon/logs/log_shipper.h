@@ -7,11 +7,11 @@
 #include "daemon/telemetry/task.h"
 
 #define LOG_SHIPPER_PAUSE (250 * KITH_MS) /* between batches that are not full */
-#define LOG_SHIPPER_BYTES                                                                          \
-    (512u << 10) /* of a batch; its OTLP request stays below nginx's default of 1 MiB */
-#define LOG_SHIPPER_SETTLE                                                                         \
-    (1 * KITH_SEC) /* a socket has delivered what was sent so long before it was intact */
-#define LOG_SHIPPER_RETRY (2 * KITH_SEC) /* between connections */
+/* The size of a batch. Its OTLP request stays below nginx's default limit of 1 MiB. */
+#define LOG_SHIPPER_BYTES (512u << 10)
+/* Data counts as delivered if the connection is still intact this long after it was sent. */
+#define LOG_SHIPPER_SETTLE (1 * KITH_SEC)
+#define LOG_SHIPPER_RETRY  (2 * KITH_SEC) /* between connections */
 
 void log_shipper_run_otlp(struct telemetry_task *task);
 void log_shipper_run_socket(struct telemetry_task *task); /* syslog or journald */

@@ -24,8 +24,8 @@ void log_socket_init(struct log_socket *s, struct telemetry_task *task)
     if (task->sink == TELEMETRY_SINK_JOURNALD)
         return;
     if (!telemetry_rules_syslog(&s->address, task->config->settings.syslog))
-        s->address =
-            (struct syslog_address){0}; /* a form of a later release; it fails to connect */
+        /* An address format of a later release; connecting will fail. */
+        s->address = (struct syslog_address){0};
     s->framing = s->address.transport == SYSLOG_TCP   ? LOG_FRAMING_TCP
                  : s->address.transport == SYSLOG_UDP ? LOG_FRAMING_UDP
                                                       : LOG_FRAMING_LOCAL;

@@ -11,8 +11,8 @@
 #include "daemon/logs/log_encoding.h"
 #include "daemon/telemetry/task.h"
 
-#define LOG_SOCKET_TIMEOUT                                                                         \
-    (10 * KITH_SEC) /* to connect; also until a receiver that reads nothing is failing */
+/* The connect timeout. A receiver that reads nothing for this long is also reported as failing. */
+#define LOG_SOCKET_TIMEOUT (10 * KITH_SEC)
 #define LOG_SOCKET_JOURNAL "/run/systemd/journal/socket"
 
 struct log_socket {
@@ -26,13 +26,13 @@ struct log_socket {
 void log_socket_init(struct log_socket *s, struct telemetry_task *task);
 void log_socket_close(struct log_socket *s);
 
-/* Connects if necessary, and returns when the receiver's kernel has all messages. It waits without limit for a
- * receiver that is slow. False: the connection has failed and is closed, or the task is to stop. */
+/* Connects if necessary, and returns when the receiver's kernel has all messages. Waits without limit for a slow
+ * receiver. Returns false if the connection has failed and was closed, or if the task must stop. */
 bool log_socket_send(struct log_socket *s, const struct log_messages *messages);
 
-/* False: the connection has ended, and is closed now. */
+/* Returns false, and closes the socket, if the connection was lost. */
 bool log_socket_intact(struct log_socket *s);
-/* The same while nothing is under way. It is no failure, since load balancers end idle connections. */
+/* The same check for an idle connection. Reports no failure, since load balancers close idle connections. */
 void log_socket_refresh(struct log_socket *s);
 
 #endif

@@ -42,7 +42,8 @@ bool entry_certs_look(struct entry_certs *p)
     struct buf wrong = {0};
     if (p->path == NULL)
         return false;
-    uint64_t now = proxy_files_changed(p->path); /* before they are read: they may change by then */
+    /* First, since the files may change during the check. */
+    uint64_t now = proxy_files_changed(p->path);
     bool changed = !p->looked || now != p->changed, before = entry_certs_good(p);
     p->looked = true;
     p->changed = now;

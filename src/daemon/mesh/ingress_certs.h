@@ -7,24 +7,25 @@
 #include "core/mesh/haproxy_ingress.h"
 
 struct entry_certs {
-    const char *path; /* NULL: nobody comes in by https */
+    const char *path; /* NULL if no HTTPS listener uses such certificates */
     int (*check)(const char *path, struct buf *why);
     bool looked;
-    bool refused;     /* HAProxy did, whatever check() says */
-    uint64_t changed; /* proxy_files_changed() when they were looked at */
-    struct buf wrong; /* what is; empty: nothing */
+    bool refused;     /* rejected by HAProxy, regardless of check() */
+    uint64_t changed; /* proxy_files_fingerprint() at the last poll */
+    struct buf wrong; /* empty if the certificates are usable */
 };
 
-/* Borrows the entry's texts. check(): 0, or 1 with the reason. */
+/* Borrows the strings of `entry`. check() returns 0, or 1 with the reason in *why. */
 void entry_certs_init(struct entry_certs *p, const struct haproxy_entry *entry,
                       int (*check)(const char *path, struct buf *why));
 void entry_certs_deinit(struct entry_certs *p);
 
-/* Whether they are others than at the last look, or are good now, or no more. */
+/* Returns true if the files, or whether they are usable, changed since the last poll. */
 bool entry_certs_look(struct entry_certs *p);
 bool entry_certs_good(const struct entry_certs *p);
 
-/* HAProxy says so of its file. Whether it is for these: then they are not good until they change. */
+/* Returns true if HAProxy's error message `problem` names these certificates. They then count as unusable until the
+ * files change. */
 bool entry_certs_blame(struct entry_certs *p, const char *problem);
 
 #endif

@@ -64,7 +64,7 @@ bool ingress_ports_want(struct ingress_ports *p, const struct haproxy_entry *fla
     return true;
 }
 
-/* 0, or an errno. Without SO_REUSEPORT, by which HAProxy would silently share the port with another program. */
+/* Returns 0 or an errno. Omits SO_REUSEPORT, with which HAProxy would silently share the port with another program. */
 static int try_bind(const char *address, bool v6only)
 {
     struct sockaddr_storage at;

@@ -9,25 +9,25 @@
 
 #define INGRESS_PORTS_MAX 32
 
-struct ingress_ports { /* a zeroed one is valid: it listens nowhere */
+struct ingress_ports { /* valid when zeroed: no listeners */
     const char *wanted[INGRESS_PORTS_MAX];
     uint32_t wanted_n;
     struct arena mem; /* of `wanted` */
     const char *open[INGRESS_PORTS_MAX];
     uint32_t open_n;
     bool v6only;
-    struct buf problem; /* why the first address that is left out cannot be bound */
-    struct buf held;    /* the `bind` lines of the HAProxy that runs */
+    struct buf problem; /* the bind error of the first omitted address */
+    struct buf held;    /* the `bind` lines of the running HAProxy */
 };
 
 void ingress_ports_deinit(struct ingress_ports *p);
 
-/* True: other addresses are wanted than before, and ingress_ports_try() has to follow. */
+/* Sets the wanted addresses. Returns true if they changed; ingress_ports_try() must then be called. */
 bool ingress_ports_want(struct ingress_ports *p, const struct haproxy_entry *flags,
                         const struct effect_ingress *e);
 
-/* Fills `open` and `problem`. `runs`: HAProxy does, and has those in `held`. `https`: there are
- * certificates, so those addresses count too. True: `open` has changed. */
+/* Test-binds the wanted addresses, and fills `open` and `problem`. If `runs`, HAProxy is running and already has the
+ * addresses in `held`. HTTPS addresses are skipped unless `https` is set. Returns true if `open` changed. */
 bool ingress_ports_try(struct ingress_ports *p, bool runs, bool https);
 
 #endif

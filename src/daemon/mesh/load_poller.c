@@ -8,9 +8,9 @@
 #define SLOW_US             KITH_SEC
 #define PREVIOUS_WORKERS_US (3 * KITH_SEC)
 #define WORKERS_MAX         200u /* as mworker-max-reloads allows */
-#define TIME_SHARE          50   /* polling takes at most one part in so many of the time */
+#define TIME_SHARE          50   /* polling takes at most 1/50 of the time */
 
-/* False: the worker has not answered. */
+/* Returns false if the worker did not respond. */
 static bool count_in_worker(struct mesh *m, struct proxy *p, long worker)
 {
     struct buf commands = {0}, answer = {0};
@@ -44,11 +44,12 @@ static void count_in_previous_workers(struct mesh *m, struct proxy *p)
     TREE_FOREACH (s, mesh_services, &m->services)
         for (uint32_t i = 0; s->at_once && i < s->servers_n; i++)
             s->servers[i].open_before = 0;
-    for (unsigned i = 0; i < n && unanswered < 2; i++) /* each blocks this thread for a second */
+    /* Each timeout blocks this thread for a second. */
+    for (unsigned i = 0; i < n && unanswered < 2; i++)
         unanswered += !count_in_worker(m, p, workers[i]);
 }
 
-/* True: the service has load. */
+/* Returns true if the service has load. */
 static bool sample_service(struct mesh_service *s, struct proxy *p, uint32_t now_ms)
 {
     struct concurrency_sample sample = {.at_ms = now_ms,
@@ -69,7 +70,7 @@ static bool sample_service(struct mesh_service *s, struct proxy *p, uint32_t now
     return concurrency_load(s->concurrency, s->at_once, now_ms).load > 0;
 }
 
-/* The time for the next poll of a kind whose last one began at `began_us`. */
+/* Returns when to repeat the poll that began at `began_us`. A slow poll stretches the interval, up to `max_us`. */
 static kith_time next_poll_us(kith_time began_us, kith_time every_us, kith_time most_us)
 {
     kith_time affordable_us = kith_time_min((clock_now_us() - began_us) * TIME_SHARE, most_us);

@@ -9,14 +9,14 @@
 #include "core/mesh/mesh.h"
 #include "daemon/mesh/proxy.h"
 
-struct load_poller { /* a zeroed one is valid */
+struct load_poller { /* valid when zeroed */
     kith_time next_us, previous_workers_us;
-    bool any; /* service is scaled by requests */
+    bool any; /* at least one service is scaled by requests */
 };
 
 /* Takes the samples that are due. HAProxy must be up. */
 void load_poller_turn(struct load_poller *o, struct mesh *m, struct proxy *p, kith_time now_us);
-/* KITH_NEVER: a call every second is enough. */
+/* Returns KITH_NEVER if one call per second is enough. */
 kith_time load_poller_deadline(const struct load_poller *o);
 
 #endif

@@ -27,12 +27,12 @@
 #include <unistd.h>
 
 #define SECOND_US (1 * KITH_SEC)
-/* What a former daemon left, and this one has not heard of yet, goes on for so long. */
+/* How long an inherited HAProxy may keep serving services that this daemon does not know yet. */
 #define HOLD_US    (6 * KITH_SEC)
 #define FORMER_MAX ((size_t)64 << 20)
-#define QUEUE_HALF                                                                                 \
-    5 /* of what such a socket holds at least (net.unix.max_dgram_qlen); more is lost */
-#define REFUSALS_MAX 10u /* are named in a window */
+/* Half of the log socket's minimum queue length (net.unix.max_dgram_qlen). A full queue drops lines. */
+#define QUEUE_HALF   5
+#define REFUSALS_MAX 10u /* refusals logged individually per window */
 
 struct mesh_actor {
     const struct mesh_actor_config *config;
@@ -42,28 +42,28 @@ struct mesh_actor {
     struct pollset_item jobs;
     struct proxy *proxy;
     struct mesh mesh;
-    struct buf replay; /* what was said to the former worker since the file was written */
-    bool used;         /* as the registry says */
-    bool heard, whole; /* something was said of services; all of them are known */
+    struct buf replay; /* commands sent to the old worker during a reload */
+    bool used;         /* the cluster state requires the mesh on this host */
+    bool heard, whole; /* a lookup update has arrived; all services are known */
     enum proxy_state state;
-    struct buf
-        former; /* the file of a former daemon, whose HAProxy runs; empty once it is read again */
-    kith_time held_us;  /* and until then it is left alone while it has more than this one knows */
-    kith_time start_us; /* no load before: other hosts are learning this host's authority */
+    /* The configuration of an inherited HAProxy; empty once this daemon takes over. */
+    struct buf former;
+    kith_time held_us;  /* until then, it is kept if it has services unknown here */
+    kith_time start_us; /* no load before this: other hosts are still learning this host's CA */
     kith_time loaded_us, load_took_us;
     struct reloads reloads;
-    kith_time read_us;    /* lines are read then; 0: when there are some */
-    kith_time settled_us; /* weights were */
-    bool active;          /* they may change */
-    kith_time second_us;  /* what is done once a second is done then */
+    kith_time read_us;    /* next read of the request log; 0: as soon as lines arrive */
+    kith_time settled_us; /* last update of the weights */
+    bool active;          /* the weights may need an update */
+    kith_time second_us;  /* next run of run_periodic_tasks() */
     kith_time window_us;
-    uint32_t refusals; /* since then */
+    uint32_t refusals; /* in the current window */
     struct load_poller poller;
     struct entry_certs papers;
     struct ingress_ports ports;
-    struct buf binds; /* of the ingress, in the configuration that was loaded last */
-    bool https;       /* the file that HAProxy has lets others in by it */
-    struct buf told;  /* the last report */
+    struct buf binds; /* the ingress `bind` lines of the last loaded configuration */
+    bool https;       /* that configuration serves HTTPS with --ingress-cert */
+    struct buf told;
 };
 
 static uint32_t now_ms(kith_time now_us)
@@ -71,9 +71,9 @@ static uint32_t now_ms(kith_time now_us)
     return (uint32_t)(now_us / KITH_MS);
 }
 
-/* ---- what HAProxy is told ---- */
+/* ---- commands and configuration ---- */
 
-/* What it says to commands that it has done; most it does without a word. */
+/* Whether a response line indicates success. Most successful commands print nothing. */
 static bool is_done(const char *line)
 {
     static const char *const begins[] = {
@@ -84,7 +84,7 @@ static bool is_done(const char *line)
     return *line == '\0' || i < sizeof begins / sizeof *begins || strstr(line, " deleted!") != NULL;
 }
 
-/* What it refuses means that it has not what it is believed to have. */
+/* A rejected command means that HAProxy's state differs from this actor's model of it. */
 static bool all_is_well(char *answers)
 {
     for (char *line; (line = strsep(&answers, "\n")) != NULL;)
@@ -103,7 +103,7 @@ static void say(struct mesh_actor *a, struct bytes commands)
     bool loading = a->state == PROXY_LOADING;
     if (loading)
         buf_append(&a->replay, commands.data, commands.len);
-    /* A former worker does not know all services: that is no reason to read the file once more. */
+    /* During a reload, errors are no reason to reload again: the old worker does not know all services. */
     if (proxy_ask(a->proxy, commands, &answers) == 0) {
         buf_byte(&answers, '\0');
         if (!all_is_well((char *)answers.data) && !loading)
@@ -138,7 +138,7 @@ static void step_before_reload(struct mesh_actor *a)
     buf_deinit(&commands);
 }
 
-/* Those that nobody is connected to any more. */
+/* Deletes the draining servers that have no connections left. */
 static void delete_servers(struct mesh_actor *a)
 {
     struct haproxy_leaving at = {0};
@@ -166,7 +166,8 @@ static bool has_entry(struct mesh_actor *a)
     return has;
 }
 
-/* With a port that it cannot have HAProxy does not start, or listens nowhere for two seconds while it tries. */
+/* Checks whether another program has the mesh TLS port. If HAProxy cannot bind a port, it fails to start, or stops
+ * listening on all ports for two seconds while it retries. */
 static void look_at_entry(struct mesh_actor *a)
 {
     struct mesh_tls *tls = &a->mesh.tls;
@@ -224,7 +225,7 @@ static void load(struct mesh_actor *a, kith_time now_us)
 {
     struct rendering r = {0};
     if (a->state == PROXY_UP)
-        step(a); /* for as long as the present worker goes on */
+        step(a); /* the current worker serves until the reload completes */
     look_at_entry(a);
     a->https = a->papers.path != NULL && entry_certs_good(&a->papers);
     (void)try_ports(a);
@@ -234,7 +235,7 @@ static void load(struct mesh_actor *a, kith_time now_us)
     a->loaded_us = now_us;
     reloads_note(&a->reloads, now_us);
     a->state = proxy_load(a->proxy, buf_bytes(&r.config), r.files, r.files_n, now_us);
-    if (a->state != PROXY_LOADING) /* as on a full disk: it is tried again */
+    if (a->state != PROXY_LOADING) /* for example on a full disk; retry */
         a->mesh.renewed = true;
     rendering_deinit(&r);
 }
@@ -251,7 +252,8 @@ static bool is_needed(const struct mesh_actor *a)
            (!TREE_EMPTY(&a->mesh.services) || !TREE_EMPTY(&a->mesh.excluded) || a->mesh.relay.on);
 }
 
-/* A daemon that lost its rows, or the last of them, has to hear of them from others first. */
+/* Whether to keep the inherited configuration for now. A daemon that lost some or all of its rows must first get
+ * them from other hosts. */
 static bool is_held(const struct mesh_actor *a, kith_time now_us)
 {
     return a->former.len > 0 && now_us < a->held_us && proxy_runs(a->proxy) &&
@@ -298,7 +300,8 @@ static bool exclude_services(struct mesh_actor *a)
     return true;
 }
 
-/* Nothing else waits for certificates or services that HAProxy refuses. */
+/* After a failed load, disables the certificates or services that HAProxy rejects, so that they do not block the
+ * rest. */
 static void look_for_blame(struct mesh_actor *a)
 {
     const char *problem = proxy_problem(a->proxy);
@@ -308,7 +311,7 @@ static void look_for_blame(struct mesh_actor *a)
         (entry_certs_good(&a->papers) && entry_certs_blame(&a->papers, problem)) ||
         exclude_services(a))
         proxy_hurry(a->proxy);
-    a->mesh.renewed = true; /* without a culprit it is tried again in a while */
+    a->mesh.renewed = true; /* if no cause was found, the retry comes after a delay */
 }
 
 static void follow_proxy(struct mesh_actor *a, kith_time now_us)
@@ -320,7 +323,7 @@ static void follow_proxy(struct mesh_actor *a, kith_time now_us)
     if (before != PROXY_LOADING || a->state != PROXY_UP)
         return;
     a->load_took_us = now_us - a->loaded_us;
-    a->second_us = now_us; /* somebody may wait for it to be told */
+    a->second_us = now_us; /* report now: the state machine may be waiting for this load */
     struct mesh_service *s;
     TREE_FOREACH (s, mesh_services, &a->mesh.services)
         s->answers = s->answers || (s->configured && proxy_problem(a->proxy) == NULL);
@@ -334,9 +337,9 @@ static void follow_proxy(struct mesh_actor *a, kith_time now_us)
     buf_deinit(&replay);
 }
 
-/* ---- what is heard ---- */
+/* ---- request log and effects ---- */
 
-/* Strangers may come as often as they like. */
+/* Rate-limited, because unauthorized clients can connect arbitrarily often. */
 static void tell_refusal(struct mesh_actor *a, struct bytes line)
 {
     struct buf text = {0};
@@ -410,7 +413,7 @@ static void take_lookup(struct mesh_actor *a, const struct effect_lookup *e)
 {
     mesh_take(&a->mesh, e);
     a->used = e->mesh_used;
-    /* The daemon's first word of all comes in parts; later there is only what changed. */
+    /* The daemon's initial full update arrives in parts; later updates are incremental. */
     a->whole = a->whole || e->whole || (!a->heard && !e->anew);
     a->heard = true;
     a->active = true;
@@ -477,7 +480,7 @@ static void report(struct mesh_actor *a, kith_time now_us)
     a->told = status;
 }
 
-/* While new ones are no good HAProxy goes on with those that it has read, for as long as it need not read its file. */
+/* Unusable new certificates cause no reload, so HAProxy keeps the old ones until it reloads for another reason. */
 static void look_at_papers(struct mesh_actor *a)
 {
     if (!entry_certs_look(&a->papers))

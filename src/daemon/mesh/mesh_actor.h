@@ -20,24 +20,25 @@
 #include <stdint.h>
 
 #define MESH_ACTOR_READ_US (10 * KITH_MS)
-#define MESH_ACTOR_SOON_US (1 * KITH_MS) /* instead, while many come */
+#define MESH_ACTOR_SOON_US (1 * KITH_MS) /* the read interval under heavy traffic */
 
 struct telemetry;
 
-struct mesh_actor_config { /* used until the actor has ended */
+struct mesh_actor_config { /* must outlive the actor */
     const char *data, *kith_run;
-    const char
-        *user; /* what HAProxy becomes once it has its files; NULL or empty: what the daemon is */
-    uint64_t open_files; /* limit that it gets; 0: the daemon's own */
+    /* The user that HAProxy switches to after reading its files; NULL or empty: the daemon's. */
+    const char *user;
+    uint64_t open_files; /* HAProxy's open file limit; 0: the daemon's */
     struct haproxy_entry entry;
-    int (*check_certificates)(const char *path, struct buf *why); /* of the entry; 1: why not */
+    /* Validates the ingress certificates. Returns 0, or 1 with the reason in *why. */
+    int (*check_certificates)(const char *path, struct buf *why);
 };
 
-/* Whether a former daemon used it. */
+/* Whether a previous daemon left a HAProxy configuration. */
 bool mesh_actor_was_here(const char *data);
-/* `telemetry` says whether to trace, and gets the spans; it outlives the actor. */
+/* `telemetry` controls tracing and receives the spans. It must outlive the actor. */
 zactor_t *mesh_actor_new(const struct mesh_actor_config *config, struct telemetry *telemetry);
-/* Nothing runs here any more: HAProxy ends before the actor does. Fine with NULL. */
+/* Call when the host leaves the cluster, to stop HAProxy before the actor exits. Accepts NULL. */
 void mesh_actor_leave(zactor_t *mesh);
 
 #endif

@@ -28,8 +28,8 @@
 #define SERVICE    "haproxy"
 #define SLOT       "0"
 #define GRACE_MS   10000u
-#define LOOK_MS    200  /* a worker that is starting may have its socket, and not answer yet */
-#define SAYS_BYTES 2000 /* of its output, in which to look for what is wrong */
+#define LOOK_MS    200  /* a starting worker may listen without responding yet */
+#define SAYS_BYTES 2000 /* the amount of output that is searched for an error */
 /* A master does not respond while it reloads, and the current worker gets no commands while this thread waits. So the
  * wait must be much shorter than the time for which a stopping instance still serves (`stop.after`). */
 #define MASTER_MS 100
@@ -41,26 +41,26 @@ struct program_file {
 };
 
 struct proxy {
-    struct program_file program; /* that read the file last */
+    struct program_file program; /* the binary at the last load */
     const struct proxy_config *config;
-    char *folder; /* DATA/mesh, */
-    char *place;  /* and where in it HAProxy runs */
-    char *log;    /* the path of its socket; NULL: there is none */
+    char *folder; /* DATA/mesh */
+    char *place;  /* HAProxy's working directory */
+    char *log;    /* path of the request log socket, or NULL */
     zactor_t *procs;
     struct pollset_item reports;
-    struct ulid instance; /* zero: none runs */
+    struct ulid instance; /* zero if HAProxy is not running */
     bool ends;
-    bool starting; /* its first worker has not answered yet */
+    bool starting; /* the first worker has not responded yet */
     enum proxy_state state;
-    unsigned socket;     /* the number of that at which HAProxy takes commands, */
-    unsigned next;       /* and of the worker's that reads the file */
-    kith_time loaded_us; /* since when it is loading */
+    unsigned socket;     /* number of the current worker's command socket */
+    unsigned next;       /* the same for the worker that is loading */
+    kith_time loaded_us; /* start of the last load */
     kith_time look_us;
-    kith_time master_us; /* the master is asked then whether it gave up */
-    int reloads;         /* how often it had read the file before */
-    kith_time again_us;  /* not before */
+    kith_time master_us; /* next check with the master for a failed reload */
+    int reloads;         /* the master's reload count before this load */
+    kith_time again_us;  /* earliest time for the next load */
     kith_time started_us;
-    kith_time wait_us; /* after its next end, unless it runs well until then */
+    kith_time wait_us; /* delay after the next exit; reset by PROXY_STABLE_US of uptime */
     int requests_fd;   /* see request_socket.h; -1: there is none */
     struct request_senders workers;
     struct pollset_item requests;
@@ -81,9 +81,9 @@ const char *proxy_problem(const struct proxy *p)
     return p->problem;
 }
 
-/* ---- finding it ---- */
+/* ---- setup ---- */
 
-/* Debian has it where users' PATH does not lead. */
+/* Also searches the sbin directories: Debian installs HAProxy outside of ordinary users' PATH. */
 static bool find_program(char ret[RUNDIR_PATH_MAX])
 {
     const char *path = getenv("PATH");
@@ -172,7 +172,7 @@ void proxy_free(struct proxy *p)
     mem_free(p);
 }
 
-/* ---- asking it ---- */
+/* ---- queries ---- */
 
 static int ask_at(const struct proxy *p, unsigned number, struct bytes commands, int timeout_ms,
                   struct buf *ret)
@@ -208,7 +208,7 @@ unsigned proxy_next_socket(const struct proxy *p)
     return (p->next > p->socket ? p->next : p->socket) + 1;
 }
 
-/* The process that answers there; 0: none does. */
+/* Returns the pid of the worker at this socket number, or 0 if none responds. */
 static long worker_at(const struct proxy *p, unsigned number)
 {
     struct buf text = {0};
@@ -221,7 +221,7 @@ static long worker_at(const struct proxy *p, unsigned number)
     return pid;
 }
 
-/* ---- which program it is ---- */
+/* ---- the installed binary ---- */
 
 static struct program_file look_at_program(void)
 {
@@ -239,7 +239,7 @@ bool proxy_is_outdated(struct proxy *p)
            (now.inode != was.inode || now.device != was.device || now.changed != was.changed);
 }
 
-/* What this worker tells of requests counts. */
+/* Accepts request log lines from this worker from now on. */
 static void hear(struct proxy *p, long worker)
 {
     struct request_senders *all = &p->workers;
@@ -249,7 +249,7 @@ static void hear(struct proxy *p, long worker)
     all->pids[all->next++ % REQUEST_SOCKET_SENDERS] = worker;
 }
 
-/* ---- its life ---- */
+/* ---- start, reload and stop ---- */
 
 static void give(struct proxy *p, const struct effect *e)
 {
@@ -271,7 +271,7 @@ static void start(struct proxy *p, const char *file, kith_time now_us)
                                  bytes_str("-S"),    bytes_str("unix@" MASTER ",mode,600"),
                                  bytes_str("-f"),    bytes_str(file)};
     identity_random(&p->instance, sizeof p->instance);
-    p->instance.b[0] &= 0x7f; /* the first character of its text is at most 7 */
+    p->instance.b[0] &= 0x7f; /* the first character of a ULID is at most 7 */
     struct effect e = {
         .kind = EFFECT_START,
         .start = {.instance = p->instance,
@@ -284,7 +284,7 @@ static void start(struct proxy *p, const char *file, kith_time now_us)
     give(p, &e);
 }
 
-/* False: its socket is gone. */
+/* Returns false if the master's socket cannot be opened. */
 static bool ask_master(struct proxy *p, const char *question, struct buf *ret)
 {
     struct bytes command = bytes_str(question);
@@ -327,13 +327,13 @@ static void send_signal(struct proxy *p, int signal)
     give(p, &e);
 }
 
-/* How often the master has read the file again; *ret_failed: the last time it could not be used. See management.txt,
- * "show proc". -1: it does not say. */
+/* Returns the master's reload count, or -1 if it is unavailable. Sets *ret_failed if the last reload failed. See
+ * management.txt, "show proc". */
 static int count_reloads(struct proxy *p, bool *ret_failed)
 {
     struct buf text = {0};
     int reloads = -1, failed = 0;
-    (void)ask_master(p, "show proc\nquit\n", &text); /* it would wait for more */
+    (void)ask_master(p, "show proc\nquit\n", &text); /* without quit, the master waits for input */
     const char *at = strstr(buf_cstr(&text), " master ");
     if (at != NULL && sscanf(at, " master %d [failed: %d]", &reloads, &failed) < 1)
         reloads = -1;
@@ -350,7 +350,7 @@ static void reload(struct proxy *p)
     if (reloads >= 0)
         p->reloads = reloads;
     if (!ask_master(p, "reload\n", &said))
-        send_signal(p, SIGUSR2); /* which says the same, and brings its socket back */
+        send_signal(p, SIGUSR2); /* also reloads, and recreates the master's socket */
     buf_deinit(&said);
 }
 
@@ -427,7 +427,7 @@ enum exclusion_verdict proxy_check(const struct proxy *p, struct bytes config,
     return status == 0 || status == 2 ? EXCLUSION_ACCEPTED : EXCLUSION_UNKNOWN;
 }
 
-/* The first line in which it says what is wrong with the file, or with the host. */
+/* Sets the error to the first alert in HAProxy's output since its last reload. */
 static void read_problem(struct proxy *p)
 {
     char run[RUNDIR_PATH_MAX], dir[RUNDIR_PATH_MAX], why[512] = "HAProxy did not start";
@@ -449,7 +449,7 @@ static void read_problem(struct proxy *p)
     buf_deinit(&text);
 }
 
-/* It has ended. Nobody is reached until it is back, so the first new start comes at once. */
+/* No service is reachable through the mesh while HAProxy is down, so the first restart is immediate. */
 static void wait_to_start(struct proxy *p, kith_time now_us)
 {
     if (now_us - p->started_us >= PROXY_STABLE_US)
@@ -474,7 +474,7 @@ static void take_report(struct proxy *p, const struct event *e, kith_time now_us
     }
     give(p, &clean);
     if (p->ends && rundir_path(file, p->folder, HAPROXY_FILE, NULL))
-        unlink(file); /* nobody looks for it at the next start */
+        unlink(file); /* so that the next daemon does not start the mesh actor for it */
     if (p->ends)      /* removes the private keys */
         (void)proxy_files_write(p->folder, /* files= */ NULL, 0);
     p->ends = false;
@@ -483,7 +483,7 @@ static void take_report(struct proxy *p, const struct event *e, kith_time now_us
     wait_to_start(p, now_us);
 }
 
-/* ---- whether the worker is there that has read the file ---- */
+/* ---- waiting for the new worker ---- */
 
 static bool has_given_up(struct proxy *p, kith_time now_us)
 {
@@ -496,11 +496,12 @@ static bool has_given_up(struct proxy *p, kith_time now_us)
     int reloads = count_reloads(p, &failed);
     if (reloads <= p->reloads || !failed)
         return false;
-    p->reloads = reloads; /* the next reload must not take this failure for its own */
+    p->reloads = reloads; /* so that this failure is not attributed to the next reload */
     return true;
 }
 
-/* A start that fails ends the process. Another attempt would kill one that has no signal handlers yet. */
+/* Keep waiting for a first start: if it had failed, the process would have exited. A reload attempt would kill a
+ * process that has no signal handlers yet. */
 static bool is_slow_to_start(const struct proxy *p, kith_time now_us)
 {
     kith_time took_us = now_us - p->loaded_us;
@@ -556,7 +557,7 @@ void proxy_hurry(struct proxy *p)
     p->again_us = 0;
 }
 
-/* ---- what it tells ---- */
+/* ---- request log ---- */
 
 void proxy_listen(struct proxy *p)
 {

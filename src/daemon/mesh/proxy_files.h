@@ -3,12 +3,12 @@
 /* The files that HAProxy's configuration refers to: certificates, keys, and the addresses of instances. */
 #include "core/mesh/haproxy_tls.h"
 
-/* Writes them into the folder, whole and for their owner alone, and removes certificates that are none of them. Not
- * synced: they are made again at the next start. 0, or 1 with errno. */
+/* Writes the files into `dir_path`, each atomically and readable only by its owner, and removes all other
+ * certificates there. They are not synced, since the next start recreates them. Returns 0, or 1 with errno set. */
 int proxy_files_write(const char *folder, const struct haproxy_file *files, uint32_t n);
 
-/* When what is at this path, or in that folder, was changed last; another number when one came or went. 0: nothing is
- * there. */
+/* Returns a number that changes when the file at `path` is modified or, for a directory, when an entry is modified,
+ * added or removed. Returns 0 if the path does not exist. */
 uint64_t proxy_files_changed(const char *path);
 
 #endif

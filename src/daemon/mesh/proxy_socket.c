@@ -24,7 +24,7 @@ void proxy_socket_name(char ret[HAPROXY_SOCKET_MAX], unsigned number)
         snprintf(ret, HAPROXY_SOCKET_MAX, "admin.sock");
 }
 
-/* Calls with each number that there is a file of. */
+/* Calls `visit` with the number of each socket file in the directory. */
 static void each_number(const char *folder,
                         void (*do_it)(const char *folder, unsigned number, unsigned *arg),
                         unsigned *arg)
@@ -38,8 +38,8 @@ static void each_number(const char *folder,
         if (sscanf(e->d_name, HAPROXY_SOCKET, &number) != 1)
             continue;
         proxy_socket_name(name, number);
-        if (strcmp(name, e->d_name) ==
-            0) /* HAProxy makes it by another one, of which this is the beginning */
+        /* HAProxy creates a socket under a temporary name that starts with the final name. */
+        if (strcmp(name, e->d_name) == 0)
             do_it(folder, number, arg);
     }
     closedir(dir);
@@ -92,20 +92,20 @@ int proxy_socket_open(const char *folder, const char *name)
     return fd;
 }
 
-/* Not 0: it could not be sent. */
+/* Returns nonzero on failure. */
 static int send_all(int fd, struct bytes text)
 {
     while (text.len > 0) {
         ssize_t n = send(fd, text.data, text.len, MSG_NOSIGNAL);
         if (n <= 0 && errno != EINTR)
-            return 1; /* it takes a line at once, or hangs */
+            return 1; /* unless HAProxy hangs, a line never blocks */
         if (n > 0)
             text = bytes_of(text.data + n, text.len - (size_t)n);
     }
     return 0;
 }
 
-/* Appends what is there. Not 0: it has closed. */
+/* Appends the available data. Returns nonzero at end of file or on an error. */
 static int read_all(int fd, struct buf *ret)
 {
     for (;;) {
@@ -121,7 +121,7 @@ static int read_all(int fd, struct buf *ret)
     }
 }
 
-/* How long the command at the front is, with the text that belongs to it; 0: it is one line. */
+/* Returns the length of the first command including its << payload, or 0 if it has no payload. */
 static size_t with_text(struct bytes commands)
 {
     const uint8_t *end = memchr(commands.data, '\n', commands.len);
@@ -131,7 +131,7 @@ static size_t with_text(struct bytes commands)
     return last != NULL ? (size_t)(last - commands.data) + 2 : commands.len;
 }
 
-/* "a\nb\n" as "a;b\n" */
+/* Joins the next commands into one line: "a\nb\n" becomes "a;b\n". */
 static void take_line(struct buf *ret, struct bytes *commands)
 {
     size_t all = with_text(*commands);
@@ -154,7 +154,7 @@ static void take_line(struct buf *ret, struct bytes *commands)
     buf_byte(ret, '\n');
 }
 
-/* Until HAProxy closes the connection. */
+/* Reads until HAProxy closes the connection. Returns nonzero on a timeout. */
 static int read_answer(int fd, int timeout_ms, struct buf *ret)
 {
     kith_time until_us = clock_now_us() + timeout_ms * KITH_MS;

@@ -8,18 +8,20 @@
 
 #include "core/mesh/haproxy_config.h"
 
-/* The socket with the highest number at which somebody listens (haproxy_config.h). 0: there is none, or it is that of a
- * former release, which has no number. */
+/* Returns the highest socket number that has a listener (haproxy_config.h). Returns 0 if there is none; 0 also
+ * stands for the unnumbered socket of earlier releases. */
 unsigned proxy_socket_find(const char *folder);
 void proxy_socket_name(char ret[HAPROXY_SOCKET_MAX], unsigned number);
-/* What workers before this one left. */
+/* Removes the sockets with lower numbers, which previous workers left. */
 void proxy_socket_clean(const char *folder, unsigned number);
 
-/* The socket `name` in a folder, whose path may be longer than a socket's. -1: nobody is there. */
+/* Connects to the socket `name` in a directory, whose path may exceed the length limit for sockets. Returns -1 on
+ * failure. */
 int proxy_socket_open(const char *folder, const char *name);
 
-/* As many of the commands as one line of HAProxy's holds, which are taken off the front; appends the answers. One that
- * ends with << goes alone, with the lines behind it up to an empty one. Not 0: it did not answer in time. */
+/* Sends as many commands as fit on one line, removes them from *commands, and appends the responses to *ret. A
+ * command that ends with << is sent alone, with its payload up to the next empty line. Returns nonzero on a send
+ * error or timeout. */
 int proxy_socket_ask(int fd, struct bytes *commands, int timeout_ms, struct buf *ret);
 /* For the master's socket, which reads lines until the end of its input. */
 int proxy_socket_ask_all(int fd, struct bytes commands, int timeout_ms, struct buf *ret);

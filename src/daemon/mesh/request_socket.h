@@ -8,15 +8,16 @@
 #include "lib/base/buf.h"
 
 #define REQUEST_SOCKET         "log" /* in DATA/mesh */
-#define REQUEST_SOCKET_SENDERS 8     /* former workers go on for a while */
+#define REQUEST_SOCKET_SENDERS 8     /* old workers keep logging after a reload */
 
 struct request_senders {
     long pids[REQUEST_SOCKET_SENDERS];
     unsigned next;
 };
 
-int request_socket_open(const char *path); /* -1, with errno */
-/* Appends what is there, each with a newline. Returns how many datagrams there were. */
+int request_socket_open(const char *path); /* returns -1 with errno set on failure */
+/* Appends each queued datagram from a known worker, with a newline. Returns the number of datagrams read, including
+ * ignored ones. */
 unsigned request_socket_read(int fd, const struct request_senders *from, struct buf *ret);
 
 #endif

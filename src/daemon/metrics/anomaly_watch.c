@@ -8,19 +8,19 @@
 #include <string.h>
 
 #define DAY_S      86400u
-#define FINE_S     (8 * DAY_S - 2 * ANOMALY_STEP_S) /* so far back there are means of 5 minutes, */
-#define COARSE_S   1200u                            /* before that of 20 */
+#define FINE_S     (8 * DAY_S - 2 * ANOMALY_STEP_S) /* retention of 5-minute means */
+#define COARSE_S   1200u                            /* step of older values */
 #define ALL_S      (28 * DAY_S)
 #define STEPS_MAX  4096u
 #define THOUSANDTH 1000
 
 struct odd_series {
-    struct bytes name; /* on the heap */
+    struct bytes name; /* owned */
     struct anomaly *known;
-    uint64_t until_s; /* it was looked at until then */
+    uint64_t until_s; /* values up to this time were processed */
     uint64_t odd_s;   /* the last alarm; 0: none */
     uint64_t score;
-    struct bytes why; /* on the heap */
+    struct bytes why; /* owned */
 };
 
 static void forget(struct odd_series *s)
@@ -38,7 +38,7 @@ void anomaly_watch_deinit(struct anomaly_watch *w)
     *w = (struct anomaly_watch){0};
 }
 
-/* ---- the reason ---- */
+/* ---- explaining an alarm ---- */
 
 static struct bytes last_part(struct bytes series)
 {
@@ -76,7 +76,7 @@ static void explain(struct odd_series *s, enum figure_unit unit, double value)
     buf_deinit(&text);
 }
 
-/* ---- what has come ---- */
+/* ---- feeding the model ---- */
 
 static void go_through(struct odd_series *s, const struct history *h,
                        const struct history_series *of, uint64_t to_s, uint32_t step_s,
@@ -108,7 +108,7 @@ static void catch_up(struct odd_series *s, const struct history *h, const struct
 {
     uint64_t to_s = now_s / ANOMALY_STEP_S * ANOMALY_STEP_S;
 
-    if (s->until_s > now_s || s->until_s + FINE_S < to_s) { /* new, or the clock was set */
+    if (s->until_s > now_s || s->until_s + FINE_S < to_s) { /* a new series, or a clock step */
         anomaly_init(s->known, ANOMALY_STEP_S);
         s->until_s = (to_s > ALL_S ? to_s - ALL_S : 0) / COARSE_S * COARSE_S;
         go_through(s, h, of, (to_s > FINE_S ? to_s - FINE_S : 0) / COARSE_S * COARSE_S + COARSE_S,
@@ -118,7 +118,7 @@ static void catch_up(struct odd_series *s, const struct history *h, const struct
         go_through(s, h, of, to_s, ANOMALY_STEP_S, now_s);
 }
 
-/* ---- which are watched ---- */
+/* ---- selecting series ---- */
 
 static bool is_wanted(const struct bytes *patterns, uint32_t n, struct bytes series)
 {
@@ -143,7 +143,7 @@ static struct metric_value figure_of(const struct odd_series *s, uint64_t now_s,
         .unit = FIGURE_UNIT_COUNT};
 }
 
-/* Both lists are in the order of names. */
+/* A merge join: the history and w->items are both sorted by name. */
 uint32_t anomaly_watch_look(struct anomaly_watch *w, const struct history *h,
                             const struct bytes *patterns, uint32_t patterns_n, uint64_t now_s,
                             struct metric_value *ret, struct arena *mem)

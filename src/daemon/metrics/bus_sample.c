@@ -11,7 +11,7 @@
 #define OF_SERVERS "instance/" BUS_SERVICE "/"
 #define FILE_MAX   65536u
 
-/* A link is not followed, and a pipe is not waited for. */
+/* Does not follow a symbolic link or block on a FIFO. */
 static struct bytes read_file(const char *folder, struct arena *mem)
 {
     int fd = open(arena_printf(mem, "%s/" BUS_SERIES_FILE, folder),
@@ -24,7 +24,7 @@ static struct bytes read_file(const char *folder, struct arena *mem)
     return bytes_of(text, len > 0 ? (size_t)len : 0);
 }
 
-/* Empty: it is not the bus's to tell. */
+/* Returns the full series name; empty if the bus may not report that series. */
 static struct bytes name_of(struct bytes series, struct bytes of, struct arena *mem)
 {
     if (series.len > 0 && memchr(series.data, '/', series.len) == NULL)

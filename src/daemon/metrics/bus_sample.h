@@ -8,10 +8,11 @@
 #include "lib/base/arena.h"
 #include "metrics/store/history.h"
 
-#define BUS_SAMPLE_FRESH_MS 15000 /* an older one is of a server that has ended or hangs */
+#define BUS_SAMPLE_FRESH_MS 15000 /* older samples mean that the server has exited or hangs */
 
-/* `of`: instance/SERVICE/SLOT, of the daemon whose folder is `data`. Returns how many points were put into `ret`, which
- * has room for BUS_SERIES_MAX; their names are in mem. 0: it is no server of the bus, or has left nothing of late. */
+/* `prefix` is instance/SERVICE/SLOT, and `data` is the daemon's data directory. `ret` must hold BUS_SERIES_MAX
+ * points; their names are allocated in `mem`. Returns the number of points: 0 if the instance is not a bus server or
+ * has no recent sample. */
 size_t bus_sample_read(struct history_point *ret, const char *data, struct bytes of,
                        int64_t wall_ms, struct arena *mem);
 

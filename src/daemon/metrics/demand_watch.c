@@ -6,13 +6,13 @@
 #include "metrics/store/window.h"
 
 #define MINUTE_S 60u
-#define PAST_S   (2 * 86400u - 2 * MINUTE_S) /* as far back as there are minutes */
-#define HIGHS                                                                                      \
-    (DEMAND_WATCH_AHEAD + 1) /* forecasts whose times lie between now and the last one's */
+#define PAST_S   (2 * 86400u - 2 * MINUTE_S) /* retention of per-minute values */
+/* The number of recent forecasts whose target time has not passed yet. */
+#define HIGHS (DEMAND_WATCH_AHEAD + 1)
 #define STEPS 4096u
 
 struct demand_series {
-    struct bytes name; /* on the heap */
+    struct bytes name; /* owned */
     struct minutes *known;
     uint64_t until_s;
     double highs[HIGHS];
@@ -51,7 +51,7 @@ static struct demand_series *find(struct demand_watch *w, struct bytes name)
     return &w->items[i];
 }
 
-/* The minutes that are over. */
+/* Feeds the completed minutes to the model. */
 static void catch_up(struct demand_series *s, const struct history *h, uint32_t column,
                      uint64_t now_s)
 {

@@ -15,14 +15,15 @@
 #define DEMAND_WATCH_AHEAD 2u
 #define DEMAND_WATCH_LEAST 60u
 
-struct demand_watch { /* a zeroed one watches nothing */
+struct demand_watch { /* valid and empty when zeroed */
     struct demand_series *items;
     uint32_t count;
 };
 
 void demand_watch_deinit(struct demand_watch *w);
 
-/* service/NAME/expected of each, into `ret`, which has room for all; names in mem. Returns how many. */
+/* Outputs service/NAME/expected for each service that has a forecast. `ret` must hold DEMAND_WATCH_MAX entries;
+ * names are allocated in `mem`. Returns the number of metrics. */
 uint32_t demand_watch_look(struct demand_watch *w, const struct history *h, uint64_t now_s,
                            struct metric_value *ret, struct arena *mem);
 

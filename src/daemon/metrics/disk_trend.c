@@ -15,7 +15,7 @@ static bool find(const struct history *h, uint32_t *ret_column)
     return false;
 }
 
-/* Seconds until the line is at 0, from its value in the last step. */
+/* Returns the seconds until free space reaches 0, extrapolating the fitted slope from the last value. */
 static uint64_t full_in_s(const uint64_t *values, uint32_t steps, double step_s)
 {
     double n = 0, x = 0, y = 0, xx = 0, xy = 0, last = 0;
@@ -31,7 +31,7 @@ static uint64_t full_in_s(const uint64_t *values, uint32_t steps, double step_s)
     }
     if (n < DISK_TREND_LEAST)
         return METRIC_NONE;
-    double slope = (n * xy - x * y) / (n * xx - x * x) / step_s; /* bytes a second */
+    double slope = (n * xy - x * y) / (n * xx - x * x) / step_s; /* bytes per second */
     double left_s = slope < 0 ? last / -slope : (double)DISK_TREND_MAX_S;
     return left_s < (double)DISK_TREND_MAX_S ? (uint64_t)left_s : DISK_TREND_MAX_S;
 }

@@ -8,15 +8,15 @@
 
 #define DISK_TREND_EVERY_S 300u
 #define DISK_TREND_SPAN_S  (24u * 3600)
-#define DISK_TREND_LEAST   6u                   /* values; fewer show no trend */
-#define DISK_TREND_STEP_S  1200u                /* between them */
-#define DISK_TREND_MAX_S   (366ull * 24 * 3600) /* it does not get full, or later than that */
+#define DISK_TREND_LEAST   6u                   /* values needed for a trend */
+#define DISK_TREND_STEP_S  1200u                /* interval between values */
+#define DISK_TREND_MAX_S   (366ull * 24 * 3600) /* caps the result; also means "never" */
 
-struct disk_trend { /* zeroed: it was not looked at yet */
+struct disk_trend { /* caches the last result; start zeroed */
     uint64_t at_s, full_in;
 };
 
-/* In thousandths of a millisecond; METRIC_NONE: too little is known. */
+/* Returns the time until the disk is full in microseconds, or METRIC_NONE if there are too few values. */
 uint64_t disk_trend_full_in(struct disk_trend *t, const struct history *h, uint64_t now_s);
 
 #endif

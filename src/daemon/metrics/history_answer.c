@@ -6,9 +6,9 @@
 #include <string.h>
 
 #define HOUR_MS 3600000
-#define LATE_MS 1000 /* after a step is over its values may take so long to be there */
+#define LATE_MS 1000 /* maximum delay from the end of a step until it is recorded */
 
-/* ---- which series ---- */
+/* ---- selecting series ---- */
 
 static bool is_wanted(const struct get_history *q, struct bytes series)
 {
@@ -33,7 +33,7 @@ static uint32_t choose(const struct history *h, const struct get_history *q,
     return n;
 }
 
-/* ---- which steps ---- */
+/* ---- selecting the time window ---- */
 
 static uint32_t lower(uint32_t a, uint32_t b)
 {
@@ -49,7 +49,7 @@ static struct window steps_of(const struct history *h, const struct get_history 
                       : to_s > HOUR_MS / 1000 ? to_s - HOUR_MS / 1000
                                               : 0;
     uint32_t max = lower(HISTORY_STEPS_MAX, HISTORY_VALUES_MAX / (series_n > 0 ? series_n : 1));
-    if (to_s > over_s - over_s % 10) /* the step that is not over has no values yet */
+    if (to_s > over_s - over_s % 10) /* the current step has no values yet */
         to_s = over_s - over_s % 10;
     return window_fit(h, from_s, to_s, (q->step_ms + 999) / 1000,
                       q->step_ms > 0 ? max : lower(max, HISTORY_STEPS), (uint64_t)wall_ms / 1000);
@@ -73,9 +73,9 @@ static void fill(const struct history *h, const struct window *w, const uint32_t
     ret->steps = w->steps;
 }
 
-/* ---- what is expected ---- */
+/* ---- forecasts and resource needs ---- */
 
-/* Percents are of a whole, but for those of one processor, which add up. */
+/* Percentages are capped at 100 %, except for process CPU usage, which is relative to one CPU. */
 static uint64_t most_of(const struct history_series *s)
 {
     const struct bytes cpu = bytes_str("/cpu"), host = bytes_str("host/");
@@ -89,6 +89,7 @@ static uint64_t at_most(uint64_t value, uint64_t most)
     return value < most ? value : most;
 }
 
+/* On the wire, 0 means unknown, and other values are offset by 1. */
 static uint32_t known(uint32_t thousandths)
 {
     return thousandths == PROSPECT_UNKNOWN ? 0 : thousandths + 1;

@@ -5,15 +5,16 @@
 #include "lib/base/arena.h"
 #include "metrics/store/history.h"
 
-#define HISTORY_STEPS     360u  /* unless a step is asked for */
-#define HISTORY_STEPS_MAX 4096u /* as the message takes */
-#define HISTORY_VALUES_MAX                                                                         \
-    100000u /* of all series together: so it can be handed on by another peer */
+#define HISTORY_STEPS     360u  /* limit if the query sets no step size */
+#define HISTORY_STEPS_MAX 4096u /* limit of the response message */
+/* The limit over all series, so that another peer can forward the response. */
+#define HISTORY_VALUES_MAX 100000u
 
 #define HISTORY_NEEDS_MAX     64u
-#define HISTORY_FORECASTS_MAX 32u /* some 5 ms each, in which nothing is recorded */
+#define HISTORY_FORECASTS_MAX 32u /* each blocks recording for about 5 ms */
 
-/* NULL; or what is wrong with the question. What *ret points to lies in mem; node and node_name are the caller's. */
+/* Returns NULL, or an error message for an invalid query. *ret points into `mem`. The caller sets its `node` and
+ * `node_name`. */
 const char *history_answer(const struct history *h, const struct get_history *question,
                            int64_t wall_ms, struct history_values *ret, struct arena *mem);
 

@@ -35,8 +35,7 @@ static int map(struct history_file *f, int fd, size_t bytes)
     if (f->memory == MAP_FAILED)
         return errno;
     f->bytes = bytes;
-    madvise(f->memory, bytes,
-            MADV_RANDOM); /* a sample needs four pages, and none of those around them */
+    madvise(f->memory, bytes, MADV_RANDOM); /* no readahead: a sample touches only four pages */
     return 0;
 }
 
@@ -47,7 +46,7 @@ static void unmap(struct history_file *f)
     f->bytes = 0;
 }
 
-/* 0: it is open. ENOENT: there is none (any more). */
+/* Returns 0 or an errno. ENOENT also means that an unusable file was renamed. */
 static int open_old(struct history_file *f, const char *path)
 {
     struct stat st;
@@ -56,7 +55,7 @@ static int open_old(struct history_file *f, const char *path)
         return errno;
     if (fstat(fd, &st) != 0 || !S_ISREG(st.st_mode) || st.st_size == 0)
         problem = LAYOUT_FOREIGN;
-    /* Also of one that was copied without its empty parts. */
+    /* Allocate again, in case the file was copied as a sparse file. */
     int error = problem == 0 ? posix_fallocate(fd, 0, st.st_size) : 0;
     if (error == 0 && problem == 0)
         error = map(f, fd, (size_t)st.st_size);

@@ -10,12 +10,12 @@
 
 struct history_file;
 
-struct history_file *
-history_file_open(const char *folder);           /* NULL: not possible, and the log says why */
-void history_file_close(struct history_file *f); /* NULL: nothing */
+/* On failure, logs the reason and returns NULL. */
+struct history_file *history_file_open(const char *folder);
+void history_file_close(struct history_file *f); /* accepts NULL */
 struct history *history_file_content(const struct history_file *f);
 
-/* Pages that were used are no longer counted as this process's memory; nothing of them is lost. */
+/* Removes the mapped pages from this process's resident set. No data is lost. */
 void history_file_rest(const struct history_file *f);
 
 #endif

@@ -10,7 +10,7 @@
 struct taking {
     struct history_point *points;
     size_t n;
-    uint64_t since_us; /* the last time; 0: there was none */
+    uint64_t since_us; /* since the previous sample; 0 for the first */
 };
 
 static void add(struct taking *w, const char *series, enum figure_unit unit, uint64_t value)
@@ -19,7 +19,8 @@ static void add(struct taking *w, const char *series, enum figure_unit unit, uin
         (struct history_point){.series = bytes_str(series), .unit = (uint8_t)unit, .value = value};
 }
 
-/* What a counter grew by, a second; METRIC_NONE for the first time. One that began again counts from 0. */
+/* Returns a counter's increase per second, or METRIC_NONE for the first sample. A counter that was reset counts from
+ * 0. */
 static uint64_t rate(const struct taking *w, uint64_t *last, uint64_t now)
 {
     uint64_t grown = now >= *last ? now - *last : now;
@@ -27,7 +28,7 @@ static uint64_t rate(const struct taking *w, uint64_t *last, uint64_t now)
     return w->since_us > 0 ? grown * 1000000 / w->since_us : METRIC_NONE;
 }
 
-/* Thousandths of a percent, out of microseconds a second. */
+/* Converts microseconds per second to thousandths of a percent. */
 static uint64_t percent(uint64_t us_a_second)
 {
     return us_a_second == METRIC_NONE ? METRIC_NONE : us_a_second / 10;

@@ -10,14 +10,14 @@
 
 #define HOST_METRICS_MAX 16
 
-struct host_metrics { /* zeroed but for `data`: the first time gives no rates */
-    const char *data; /* a folder on the file system that counts */
+struct host_metrics { /* set `data` and zero the rest; the first sample has no rates */
+    const char *data; /* a directory on the file system to measure */
     struct host_sampler sampler;
-    kith_time at_us; /* monotonic, of the last time */
+    kith_time at_us; /* monotonic time of the previous sample */
     uint64_t stalled_us[3], net_in, net_out, own_cpu_us;
 };
 
-/* Up to HOST_METRICS_MAX points; returns how many. */
+/* Writes up to HOST_METRICS_MAX points to `ret`, and returns their number. */
 size_t host_metrics_take(struct host_metrics *h, kith_time now_us, struct history_point *ret);
 
 #endif

@@ -12,7 +12,6 @@
 #define FINE_S 300u
 #define STEPS  4096u
 
-/* What stands behind the last slash. */
 static struct bytes figure_of(struct bytes series)
 {
     size_t at = series.len;
@@ -22,7 +21,7 @@ static struct bytes figure_of(struct bytes series)
     return bytes_of(series.data + at, series.len - at);
 }
 
-/* Of the time before now, on the heap; those that are not over are left out. */
+/* Returns the completed steps of the last `span_s` seconds. The caller frees the array. */
 static uint64_t *values_of(const struct history *h, const struct history_series *of,
                            uint64_t since_s, uint32_t step_s, uint64_t now_s, uint32_t *ret_n)
 {
@@ -36,7 +35,8 @@ static uint64_t *values_of(const struct history *h, const struct history_series 
     return ret;
 }
 
-/* service/SERVICE/starting of instance/SERVICE/SLOT/cpu. False: the history does not have it. */
+/* Finds service/SERVICE/starting for the series instance/SERVICE/SLOT/cpu. Returns false if the history does not
+ * have it. */
 static bool find_starting(const struct history *h, struct bytes cpu, struct history_series *ret)
 {
     const uint8_t *name = cpu.data + strlen("instance/");
@@ -51,7 +51,7 @@ static bool find_starting(const struct history *h, struct bytes cpu, struct hist
     return found;
 }
 
-/* A process computes while it starts, but unlike memory it can wait for that. */
+/* Ignores the CPU usage during startup. Unlike a lack of memory, a lack of CPU only slows a start down. */
 static void omit_starts(const struct history *h, const struct history_series *of, uint64_t now_s,
                         uint64_t *used)
 {
@@ -96,7 +96,7 @@ enum capacity_kind needs_course(const struct history *h, const struct history_se
     return ret;
 }
 
-/* ---- by the hour ---- */
+/* ---- hourly estimates ---- */
 
 void needs_watch_deinit(struct needs_watch *w)
 {

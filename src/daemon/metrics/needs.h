@@ -13,25 +13,26 @@
 #include "metrics/forecast/capacity.h"
 #include "metrics/store/history.h"
 
-#define NEEDS_MAX 256u /* series that are looked at by the hour */
+#define NEEDS_MAX 256u /* series in the hourly estimate */
 
-/* METRIC_NONE: it is no such series, or less than a day is known. Else in its own unit. */
+/* Returns the estimate in the series' unit. Returns METRIC_NONE for any other kind of series, or with less than a
+ * day of data. */
 uint64_t needs_read(const struct history *h, const struct history_series *of, uint64_t now_s);
-/* What its course was like in the last three weeks. */
+/* Classifies the series' usage pattern over the last three weeks. */
 enum capacity_kind needs_course(const struct history *h, const struct history_series *of,
                                 uint64_t now_s);
 
-struct needs_watch { /* a zeroed one watches nothing */
+struct needs_watch { /* valid and empty when zeroed */
     struct arena mem;
     struct metric_value *items;
     uint32_t count, patterns_n;
-    uint64_t hour; /* in which they were looked at */
+    uint64_t hour; /* of the cached estimates, in hours since 1970 */
 };
 
 void needs_watch_deinit(struct needs_watch *w);
 
-/* A figure for each series that fits one of the patterns and of which enough is known, into `ret`, which has room for
- * NEEDS_MAX; names are in mem. Returns how many. */
+/* Outputs one metric for each series that matches a pattern and has enough data. `ret` must hold NEEDS_MAX entries;
+ * names are allocated in `mem`. Returns the number of metrics. */
 uint32_t needs_watch_look(struct needs_watch *w, const struct history *h,
                           const struct bytes *patterns, uint32_t patterns_n, uint64_t now_s,
                           struct metric_value *ret, struct arena *mem);

@@ -14,26 +14,26 @@
 #include "lib/os/log.h"
 #include "metrics/store/packed_value.h"
 
-#define USAGES 2 /* series of each process */
-#define RESTS                                                                                      \
-    6 /* steps until what was written is given back: a page that is touched again costs more than it holds */
+#define USAGES 2 /* CPU and memory */
+/* The file's pages are released only every few steps, because faulting them in again is expensive. */
+#define RESTS 6
 
 struct recorder {
     const struct recorder_config *config;
     zsock_t *pipe;
     struct host_metrics host;
     struct usage *usage;
-    uint64_t lookups;  /* at the last time */
-    kith_time at_us;   /* monotonic, likewise */
-    kith_time next_us; /* by the wall clock: a step is over then */
-    uint64_t over_s;   /* the last second of the step that is being measured; 0: none is */
-    bool said;         /* that there are too many series */
-    unsigned steps;    /* since the file's pages were given back */
+    uint64_t lookups;  /* the total at the previous step */
+    kith_time at_us;   /* monotonic time of the previous step */
+    kith_time next_us; /* wall-clock end of the current step */
+    uint64_t over_s;   /* last second of the step that awaits EFFECT_METRICS, or 0 */
+    bool said;         /* the warning about too many series */
+    unsigned steps;    /* since the file's pages were released */
     struct history_point *points;
     size_t points_n;
-    struct metric_usage *usages; /* like the points, of the step that is being recorded */
+    struct metric_usage *usages; /* like `points`, valid only while a step is recorded */
     uint32_t usages_n;
-    struct report *next; /* EVENT_MEASURE with what was measured last; NULL: nothing was yet */
+    struct report *next; /* the next EVENT_MEASURE, with the latest values; may be NULL */
     struct disk_trend disk;
     struct anomaly_watch odd;
     struct demand_watch demand;
@@ -81,7 +81,7 @@ static void add_usage(struct recorder *r, const struct effect_metrics *e, kith_t
     }
 }
 
-/* A host has one server of the message bus at most. */
+/* A host runs at most one message bus server. */
 static void add_bus(struct recorder *r, const struct effect_metrics *e, struct arena *mem)
 {
     size_t n = 0;
@@ -98,7 +98,8 @@ static void tell(struct event_measure *m, struct metric_value *figures, const ch
         (struct metric_value){.series = bytes_str(series), .value = value, .unit = FIGURE_UNIT_MS};
 }
 
-/* All that was measured so far, and how long it lasts. */
+/* Builds the next EVENT_MEASURE, for alerts: the points collected so far, the time until the disk is full and the
+ * certificate expires, anomalies, forecasts and resource needs. */
 static void keep_for_alerts(struct recorder *r, const struct effect_metrics *e, size_t first_usage)
 {
     struct report *next = report_new(EVENT_MEASURE);
@@ -219,7 +220,7 @@ static void take(struct recorder *r, struct job *j)
     job_free(j);
 }
 
-/* The next end of a step; also when the clock was set back. */
+/* Derived from the current time, so that it also works after the clock was set back. */
 static void plan(struct recorder *r, kith_time wall_us)
 {
     const kith_time step_us = RECORDER_STEP_S * KITH_SEC;
@@ -232,7 +233,7 @@ static void measure(struct recorder *r)
     kith_time wall_us = clock_wall_us();
     if (wall_us < r->next_us && wall_us >= r->next_us - step_us)
         return;
-    bool waits = r->over_s > 0; /* the peer has not answered for a whole step: that is a gap */
+    bool waits = r->over_s > 0; /* no response for a whole step, which leaves a gap */
     r->over_s = (uint64_t)(wall_us / step_us) * RECORDER_STEP_S - 1;
     plan(r, wall_us);
     if (waits)
@@ -255,7 +256,7 @@ static void actor(zsock_t *pipe, void *arg)
     bool end = false;
     r.usage = usage_new();
     r.at_us = clock_now_us();
-    host_metrics_take(&r.host, r.at_us, first); /* what rates count from */
+    host_metrics_take(&r.host, r.at_us, first); /* the baseline for rates */
     plan(&r, clock_wall_us());
     zsock_signal(pipe, 0);
     while (!end) {

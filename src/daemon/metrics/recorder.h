@@ -14,14 +14,15 @@
 
 #define RECORDER_STEP_S 10
 
-struct recorder_config { /* used until the actor has ended */
+struct recorder_config { /* must outlive the actor */
     struct history_file *file;
-    const char *data; /* folder, whose file system is measured */
+    const char *data; /* directory whose file system is measured */
     struct ulid node;
     const char *name;
-    uint64_t (*lookups)(void *arg); /* answered since the start, by any thread's own count */
+    uint64_t (*lookups)(void *arg); /* returns the lookups served since startup, over all threads */
     void *arg;
-    int64_t (*certificate_ends_s)(void); /* wall clock; 0: there is none */
+    /* Returns the wall-clock expiry; 0 without a certificate. */
+    int64_t (*certificate_ends_s)(void);
 };
 
 zactor_t *recorder_new(const struct recorder_config *config);

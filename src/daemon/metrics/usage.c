@@ -7,25 +7,25 @@
 #include <string.h>
 #include <unistd.h>
 
-#define NOBODY  UINT32_MAX /* it belongs to no instance */
+#define NOBODY  UINT32_MAX /* the process belongs to no instance */
 #define UNKNOWN (UINT32_MAX - 1)
-#define DEPTH_MAX                                                                                  \
-    64 /* of processes below each other; more is taken for a circle of numbers that were used again */
+/* A longer chain of parents is assumed to be a cycle caused by pid reuse. */
+#define DEPTH_MAX 64
 
-struct seen { /* a process */
+struct seen {
     pid_t pid, parent;
-    uint32_t owner; /* index of an instance, NOBODY, or UNKNOWN while it is looked for */
-    uint64_t ticks, ended_ticks; /* of itself, and of its children that ended */
+    uint32_t owner; /* index of an instance, OWNER_NONE, or OWNER_UNKNOWN until resolved */
+    uint64_t ticks, ended_ticks; /* CPU time of the process, and of its exited children */
     uint64_t memory_bytes;
 };
 
 struct root { /* an instance's kith-run */
     pid_t pid;
-    uint64_t ticks; /* of all below it, at the last look */
+    uint64_t ticks; /* CPU time of all descendants at the previous sample */
 };
 
 struct usage {
-    struct seen *seen; /* in order of pid */
+    struct seen *seen; /* sorted by pid */
     size_t seen_n;
     struct root *roots;
     size_t roots_n;
@@ -50,7 +50,7 @@ void usage_free(struct usage *u)
 
 /* ---- one process ---- */
 
-/* False: it has ended. */
+/* Returns false if the process has exited. */
 static bool read_process(const struct usage *u, pid_t pid, struct seen *ret)
 {
     char path[32], text[1024];
@@ -93,9 +93,9 @@ static struct seen *find(struct seen *list, size_t n, pid_t pid)
     return n > 0 ? bsearch(&wanted, list, n, sizeof *list, by_pid) : NULL;
 }
 
-/* ---- all of them ---- */
+/* ---- all processes ---- */
 
-/* Whether an instance is here that was not: then what belonged to nobody may be of it. */
+/* Returns true if there is a new instance, which may own processes that had no owner so far. */
 static bool take_roots(struct usage *u, const struct metric_process *processes, size_t n)
 {
     struct root *roots = mem_alloc((n + 1) * sizeof *roots);
@@ -158,7 +158,7 @@ static uint32_t owner_of(const struct usage *u, struct seen *s)
     return NOBODY;
 }
 
-/* kith-run's own part is Kith's; what its children used until they ended is theirs. */
+/* kith-run's own usage is not charged to the instance, but the CPU time of its exited children is. */
 static void add_up(struct usage *u, struct usage_sum *ret, uint64_t *ticks)
 {
     for (size_t i = 0; i < u->seen_n; i++) {
@@ -184,7 +184,7 @@ void usage_look(struct usage *u, const struct metric_process *processes, size_t 
     memset(ret, 0, n * sizeof *ret);
     uint64_t *ticks = mem_alloc(n * sizeof *ticks);
     bool news = take_roots(u, processes, n);
-    for (size_t i = 0; i < u->seen_n; i++) /* indexes are of the last look's list */
+    for (size_t i = 0; i < u->seen_n; i++) /* owners index the previous list of instances */
         if (u->seen[i].owner != NOBODY)
             u->seen[i].owner = UNKNOWN;
     look_at_all(u, news);

@@ -9,15 +9,15 @@
 struct usage;
 
 struct usage_sum {
-    uint64_t cpu_us;       /* since the last look */
-    uint64_t memory_bytes; /* resident; what several processes share counts for each */
-    bool cpu_known;        /* false: it was not looked at before */
+    uint64_t cpu_us;       /* since the previous sample */
+    uint64_t memory_bytes; /* resident; shared pages count once per process */
+    bool cpu_known;        /* false for the first sample, or without a process */
 };
 
 struct usage *usage_new(void);
 void usage_free(struct usage *u);
 
-/* Fills `ret` for each process; zero for one that has none now. */
+/* Fills one entry of `ret` for each of `processes`. The entry is zero if the process is not running. */
 void usage_look(struct usage *u, const struct metric_process *processes, size_t n,
                 struct usage_sum *ret);
 

@@ -7,12 +7,12 @@
 #include <unistd.h>
 
 struct note {
-    int fd; /* -1: taken out */
+    int fd; /* -1 once taken */
     struct sockaddr_storage peer;
 };
 
-static struct note notes[ACCEPTED_MAX]; /* a ring */
-static size_t notes_at, notes_n;        /* oldest, how many */
+static struct note notes[ACCEPTED_MAX]; /* a ring buffer */
+static size_t notes_at, notes_n;        /* index of the oldest entry; count */
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 
 static void add(int fd, const struct sockaddr_storage *peer)
@@ -28,7 +28,7 @@ static void add(int fd, const struct sockaddr_storage *peer)
     pthread_mutex_unlock(&lock);
 }
 
-/* libzmq's only way to accept a connection; see the header. */
+/* libzmq accepts all connections through this function; see accepted.h. */
 int accept4(int fd, __SOCKADDR_ARG addr, socklen_t *restrict len, int flags)
 {
     struct sockaddr_storage own = {0};

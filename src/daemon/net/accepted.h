@@ -5,7 +5,7 @@
  *
  * libzmq 4.3.4 reports an accepted connection by its descriptor, a moment later and in another thread. A client that
  * immediately sends garbage is disconnected within that moment. The kernel then no longer knows its address, which is
- * just the one to log. So the program interposes its own accept4() on libc's and records the address.
+ * needed for the log. So the program interposes its own accept4() on libc's and records the address.
  *
  * libzmq's I/O thread writes the records, and the peer's thread reads them. The last ACCEPTED_MAX are kept.
  */
@@ -15,7 +15,8 @@
 #define ACCEPTED_MAX  1024
 #define ACCEPTED_TEXT INET6_ADDRSTRLEN
 
-/* Takes out the oldest note of this descriptor. False: there is none. */
+/* Removes the oldest record of this descriptor, and prints its address. Returns false if there is no record or no IP
+ * address. */
 bool accepted_take(int fd, char ret[ACCEPTED_TEXT]);
 
 #endif

@@ -74,7 +74,7 @@ static void retry_later(struct dial *d, kith_time now_us)
 
 static void come_up(struct dial *d)
 {
-    static const char all[] = {1}; /* subscribe, to what begins with nothing */
+    static const char all[] = {1}; /* a subscription with an empty prefix */
     d->up = true;
     d->down = false;
     d->backoff_us = DIAL_BACKOFF_US;
@@ -100,7 +100,8 @@ enum dial_news dial_watch(struct dial *d, kith_time now_us, const char **ret_why
             return DIAL_UP;
         }
         if (e.event == ZMQ_EVENT_DISCONNECTED || e.event == ZMQ_EVENT_CLOSED) {
-            /* The second is of an attempt that nobody took; a handshake that fails is none. */
+            /* CLOSED means a failed connection attempt. The disconnect after a failed handshake is not reported as
+             * DIAL_DOWN. */
             bool new = d->up || (e.event == ZMQ_EVENT_CLOSED && !d->down);
             d->up = false;
             d->down = d->down || new;

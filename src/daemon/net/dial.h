@@ -18,26 +18,26 @@
 #include "daemon/pollset.h"
 #include "lib/base/time.h"
 
-#define DIAL_BACKOFF_US     (200 * KITH_MS)
-#define DIAL_BACKOFF_MAX_US (3 * KITH_SEC) /* a refused newcomer is known everywhere soon */
-#define DIAL_BUDGET         32             /* frames taken from one socket in one turn */
+#define DIAL_BACKOFF_US (200 * KITH_MS)
+/* Short, since a new member's admission spreads quickly. */
+#define DIAL_BACKOFF_MAX_US (3 * KITH_SEC)
+#define DIAL_BUDGET         32 /* frames taken from one socket in one turn */
 
 struct dial {
     void *ctx;
     int type;
-    char *uri;      /* own copy */
+    char *uri;      /* owned */
     uint8_t id[64]; /* routing id, for a DEALER */
     size_t id_len;
     void *socket, *monitor;  /* NULL while it waits for retry_at_us */
-    bool websocket, greeted; /* greeted: of the two handshakes the first is over */
+    bool websocket, greeted; /* greeted: the WebSocket handshake is complete */
     bool up;
-    bool down;             /* it does not stand, and that was told */
+    bool down;             /* DIAL_DOWN was reported since it was last up */
     kith_time retry_at_us; /* KITH_NEVER: nothing to retry */
     kith_time backoff_us;
     struct pollset_item item, monitor_item; /* in `set` while it is open */
     struct pollset *set;
-    pollset_told *readable,
-        *news; /* what is called when there is something to be read, and for dial_watch() */
+    pollset_told *readable, *news; /* the second callback must call dial_watch() */
     void *arg;
     unsigned budget; /* frames that may still be taken this turn */
 };
@@ -50,23 +50,24 @@ struct dial_config {
     void *arg;
 };
 
-/* The dial stays where it is. Copies uri and id. */
+/* The struct must not move afterwards. Copies `uri` and `id`. */
 void dial_init(struct dial *d, const struct dial_config *c, struct bytes uri, struct bytes id);
 void dial_deinit(struct dial *d);
 
-/* Opens the socket if it is closed and due and the keys suffice. 0, or 1: the URI is no good. */
+/* Opens the socket if it is closed, its backoff has expired, and the required keys are known. Returns 0, or 1 for an
+ * invalid URI. */
 int dial_open(struct dial *d, const struct curve *keys, kith_time now_us);
-void dial_close(struct dial *d); /* to be opened again at once, for instance with new keys */
+void dial_close(struct dial *d); /* it can be reopened immediately, such as with new keys */
 
 enum dial_news {
     DIAL_NOTHING,
     DIAL_UP,
-    DIAL_DOWN, /* it closed, or did not come about */
+    DIAL_DOWN, /* disconnected, or the connection attempt failed */
     DIAL_FAILED,
 };
 
-/* The next thing the monitor tells. With DIAL_FAILED, *ret_why says what (static text); the socket
- * may be closed then. */
+/* Returns the next event from the socket's monitor. For DIAL_FAILED, a failed handshake, *ret_why is a static
+ * description, and the socket may have been closed. */
 enum dial_news dial_watch(struct dial *d, kith_time now_us, const char **ret_why);
 
 #endif

@@ -8,10 +8,10 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#define SLOT_BYTES 1024 /* the largest piece of a handshake with our metadata has about 400 */
-#define SLOTS      64   /* of one I/O thread: a few at a time */
+#define SLOT_BYTES 1024 /* a handshake with Kith's metadata allocates up to about 400 */
+#define SLOTS      64   /* the single I/O thread needs only a few at a time */
 
-static uint8_t *region; /* NULL: there is none */
+static uint8_t *region; /* NULL until initialized */
 static bool used[SLOTS];
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 
@@ -22,7 +22,7 @@ void handshake_memory_init(void)
     void *found = aligned_alloc((size_t)sysconf(_SC_PAGESIZE), SLOTS * SLOT_BYTES);
     if (found == NULL)
         return;
-    /* Where locking is not allowed (RLIMIT_MEMLOCK) libsodium goes on without, too. */
+    /* Like libsodium, continue if locking is not allowed (RLIMIT_MEMLOCK). */
     mlock(found, SLOTS * SLOT_BYTES);
     madvise(found, SLOTS * SLOT_BYTES, MADV_DONTDUMP);
     region = found;
@@ -42,7 +42,7 @@ static void *take_slot(void)
     return slot;
 }
 
-/* From the heap; its size stands before it, to be wiped by. */
+/* Stores the size before the block, so that free_heap() can wipe it. */
 static void *take_heap(size_t bytes)
 {
     max_align_t *piece = malloc(sizeof *piece + bytes);

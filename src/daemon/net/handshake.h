@@ -13,13 +13,13 @@
 
 #include <stddef.h>
 
-/* As libsodium declares them, but for what their memory is: without guards, so sodium_mprotect_readonly() and its
- * like are not to be used on it. sodium_malloc() is here because what it gives comes back to sodium_free(). */
+/* Replacements for libsodium's functions. The memory has no guard pages, so do not use sodium_mprotect_*() on it.
+ * sodium_malloc() is replaced too, because its results are passed to sodium_free(). */
 void *sodium_malloc(size_t size);
 void *sodium_allocarray(size_t count, size_t size);
 void sodium_free(void *ptr);
 
-/* Sets the region up; before the first socket. What was not set up works too, from the heap. */
+/* Sets up the region. Call before creating the first socket. Without the region, all allocations come from the heap. */
 void handshake_memory_init(void);
 
 #endif

@@ -6,7 +6,7 @@
 #include "lib/os/clock.h"
 #include <string.h>
 
-/* What a turn goes through: connections with frames to be taken, by whose turn it is. */
+/* Each class of connections has its own list of readable links, so that a turn can read them by priority. */
 enum wing { WING_MEMBER, WING_REST, WING_SUB, WINGS };
 
 struct link {
@@ -14,19 +14,20 @@ struct link {
     struct bytes uri; /* view of dial.uri */
     enum wing wing;
     struct dial dial;
-    struct key32 gateway; /* of another cluster: its key, in place of the ring's; else zero */
-    bool readable;        /* it is in the list of its wing */
+    struct key32 gateway; /* a remote gateway's key, used instead of the ring key; else zero */
+    bool readable;        /* listed in links.readable */
     TAILQ_ENTRY(link) by_readable;
 };
 
 TAILQ_HEAD(link_list, link);
 
+/* A DEALER connection with its send queue. */
 struct line {
-    struct link link; /* first */
+    struct link link; /* must be first */
     enum wire_lane lane;
     struct queue queue;
     kith_time used_us;
-    bool waiting; /* it has frames that its socket did not take */
+    bool waiting; /* the socket has not accepted all queued frames */
     TAILQ_ENTRY(line) by_waiting;
     TREE_ENTRY(line) by_key;
 };
@@ -34,8 +35,8 @@ struct line {
 TAILQ_HEAD(line_list, line);
 
 struct sub {
-    struct link link;  /* first */
-    kith_time from_us; /* not opened before; 0: it was */
+    struct link link;  /* must be first */
+    kith_time from_us; /* earliest time to open it; 0 once opened */
     TREE_ENTRY(sub) by_uri;
 };
 
@@ -66,13 +67,13 @@ struct links {
     struct sub_tree subs;
     struct link_list readable[WINGS];
     struct line_list waiting;
-    kith_time subs_us; /* when the next new SUB may be opened */
-    kith_time open_us; /* when there may be one to be opened, or sooner */
+    kith_time subs_us; /* rate limiter state for new SUBs */
+    kith_time open_us; /* no connection is due to be opened before this */
     struct link_news *news, **news_end, *told;
-    struct links_depth closed[LINKS_LANES]; /* of connections that are no more */
+    struct links_depth closed[LINKS_LANES]; /* drop counts of closed connections */
 };
 
-/* ---- life ---- */
+/* ---- creation and teardown ---- */
 
 struct links *links_new(const struct links_config *c)
 {
@@ -114,7 +115,7 @@ static void tell(struct links *k, const char *uri, bool up)
     k->news_end = &n->next;
 }
 
-/* A closed one is tried again in time. */
+/* Schedules the retry if the socket is closed. */
 static void open_later(struct links *k, const struct dial *d)
 {
     if (d->socket == NULL)
@@ -161,10 +162,10 @@ static struct line *line_new(struct links *k, struct bytes uri, enum wire_lane l
 {
     const struct links_config *c = &k->config;
     struct line *l = mem_alloc(sizeof *l);
-    /* A ROUTER that is reached by two ways has to tell them apart. */
+    /* The counter keeps routing ids unique when one ROUTER is reached at two addresses. */
     uint32_t number = k->lines_made++;
     uint8_t id[1 + sizeof c->node.b + 1 + sizeof c->nonce + sizeof number];
-    id[0] = 'k'; /* libzmq keeps ids that begin with 0 to itself */
+    id[0] = 'k'; /* libzmq reserves ids that begin with 0 */
     memcpy(id + 1, c->node.b, sizeof c->node.b);
     id[1 + sizeof c->node.b] = (uint8_t)lane;
     memcpy(id + 2 + sizeof c->node.b, &c->nonce, sizeof c->nonce);
@@ -237,7 +238,7 @@ void links_expire(struct links *k, kith_time now_us)
         line_free(k, l);
 }
 
-/* ---- out ---- */
+/* ---- sending ---- */
 
 static void flush_line(struct links *k, struct line *l, kith_time now_us)
 {
@@ -266,7 +267,7 @@ static void open_dial(struct links *k, struct link *l, kith_time now_us)
         keys.ring_public = l->gateway;
     if (dial_open(d, &keys, now_us) != 0)
         k->config.refused(k->config.arg, d->uri, "not an address to connect to");
-    if (d->retry_at_us > 0) /* else it waits for keys: links_redial() */
+    if (d->retry_at_us > 0) /* otherwise keys are missing, and links_redial() retries */
         open_later(k, d);
 }
 
@@ -336,7 +337,7 @@ kith_time links_deadline(const struct links *k)
     return k->open_us;
 }
 
-/* ---- in ---- */
+/* ---- receiving ---- */
 
 static struct link *receive(struct links *k, enum wing wing, enum socket_role socket,
                             struct event_frame *ret)
@@ -387,7 +388,7 @@ bool links_news(struct links *k, struct event_link *ret)
     return true;
 }
 
-/* ---- end ---- */
+/* ---- shutdown and statistics ---- */
 
 bool links_flush(struct links *k, kith_time now_us)
 {

@@ -15,16 +15,16 @@
 #define LINKS_IDLE_US (20 * KITH_SEC) /* a DEALER without traffic is closed */
 #define LINKS_LANES   8               /* by enum wire_lane */
 
-/* A newcomer subscribes to many at once, and what it has to say and to hear first must not wait behind all
- * those handshakes, its own and those of others who start now: after the first few each waits its turn. */
+/* New SUBs are rate-limited after an initial burst. A new member subscribes to many peers, and its first messages
+ * must not wait behind all these handshakes, or behind those of other starting hosts. */
 #define LINKS_SUBS_AT_ONCE 4
 #define LINKS_SUBS_PACE_US (40 * KITH_MS)
 
-/* What waits and what was dropped, of all connections of one lane. */
+/* Queue depth and drop counts, summed over the connections of one lane. */
 struct links_depth {
-    uint64_t connections; /* that are up; of TOPIC: to other peers' PUBs */
+    uint64_t connections; /* established; the topic lane includes the SUBs */
     uint64_t frames, bytes;
-    uint64_t dropped_full, dropped_stale; /* since the start, of closed connections too */
+    uint64_t dropped_full, dropped_stale; /* since startup, including closed connections */
 };
 
 /* Called for each connection that failed. */
@@ -32,10 +32,10 @@ typedef void links_refused(void *arg, const char *address, const char *why);
 
 struct links_config {
     void *ctx;
-    struct pollset *set; /* borrowed: open connections are in it */
+    struct pollset *set; /* borrowed; open connections are added to it */
     struct ulid node;
     uint64_t nonce;           /* random: makes routing ids unguessable and new at each start */
-    const struct curve *keys; /* borrowed; followed when they change, see links_redial() */
+    const struct curve *keys; /* borrowed; call links_redial() after a change */
     struct traffic *traffic;  /* borrowed */
     links_refused *refused;
     void *arg;
@@ -48,24 +48,24 @@ void links_free(struct links *k);
 
 void links_send(struct links *k, const struct effect_send *send, kith_time now_us);
 void links_subscribe(struct links *k, const struct effect_subscribe *e, kith_time now_us);
-void links_redial(struct links *k); /* the keys changed: all connections are made again */
+void links_redial(struct links *k); /* recreates all connections after a key change */
 
-/* One turn, as in transport.h: sends what waits, opens what is due. */
+/* Call after each wait. Opens the connections that are due, and sends queued frames. */
 void links_turn(struct links *k, kith_time now_us);
 kith_time links_deadline(const struct links *k);
-void links_expire(struct links *k, kith_time now_us); /* closes what is idle */
+void links_expire(struct links *k, kith_time now_us); /* closes idle DEALERs */
 
-/* The next frame of this turn on a DEALER: of the membership lane or of the others. On a SUB. Borrowed until
- * the next frame is taken. */
+/* These return the next frame of this turn: from a DEALER of the membership lane (if `member`) or of the other
+ * lanes, or from a SUB. The frame is valid until the next receive. */
 bool links_receive(struct links *k, bool member, kith_time now_us, struct event_frame *ret);
 bool links_receive_subs(struct links *k, struct event_frame *ret);
 
 /* The next connection that came up or went down; borrowed until the next call. */
 bool links_news(struct links *k, struct event_link *ret);
 
-bool links_flush(struct links *k,
-                 kith_time now_us);         /* true: nothing waits that could still leave */
-void links_linger(struct links *k, int ms); /* what libzmq has may take so long to leave */
+/* True if no established connection has queued frames. */
+bool links_flush(struct links *k, kith_time now_us);
+void links_linger(struct links *k, int ms); /* sets ZMQ_LINGER on all DEALERs */
 
 void links_depths(const struct links *k, struct links_depth ret[LINKS_LANES]);
 

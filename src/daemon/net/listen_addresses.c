@@ -8,13 +8,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define IPC_PATH_MAX 100 /* the kernel takes 107, with what is put behind it */
+#define IPC_PATH_MAX 100 /* the kernel's limit is 107, including the suffix */
 
 struct way {
     const char *scheme; /* "tcp", "ws", "ipc" */
     const char *host;   /* an address without brackets, or a path */
     unsigned port;
-    bool plain; /* written as an address alone */
+    bool plain; /* given as a bare IP address */
 };
 
 static bool is_address(const char *text)
@@ -81,7 +81,7 @@ static int refuse(struct buf *why, const char *flag, struct bytes told)
     return 1;
 }
 
-/* In the place of "auto": containers get another address at each start. */
+/* Resolves "auto", which is for containers that get a new address at each start. */
 static int find_own(struct bytes *ret, const char *flag, const struct listen_options *t,
                     struct arena *mem, struct buf *why)
 {
@@ -133,7 +133,8 @@ static const char *first_address(const struct way *ways, size_t n, const char *o
     return otherwise;
 }
 
-/* So many above the ports of tcp, by whichever way. */
+/* Returns ADDR:PORT for the first IP address, at `offset` from the tcp base port, even if that entry is for
+ * WebSocket. */
 static const char *address_beside(const struct way *ways, size_t n, unsigned above,
                                   struct arena *mem)
 {
@@ -188,7 +189,7 @@ int listen_addresses_read(struct listen_addresses *ret, const struct listen_opti
     ret->http = address_beside(binds, binds_n, PORT_OFFSET(PORT_HTTP_API), mem);
     ret->dns = address_beside(binds, binds_n, PORT_OFFSET(PORT_DNS), mem);
     const char *host = n == 1 && advertised[0].plain ? advertised[0].host : NULL;
-    if (n == 0 || host != NULL) { /* what is bound, perhaps at another host */
+    if (n == 0 || host != NULL) { /* advertise the bound addresses, with any replacement host */
         n = binds_n;
         memcpy(advertised, binds, sizeof advertised);
         for (size_t i = 0; host != NULL && i < n; i++)

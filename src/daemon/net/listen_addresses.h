@@ -4,10 +4,10 @@
  * The addresses of a daemon, from --bind and --advertise. Both may be repeated, the preferred address first.
  *
  *     ADDR                 an IP address: tcp at --port-base
- *     auto                 this host's only address that is neither loopback nor link-local; of several the one towards
- *                          the first seed
- *     tcp://ADDR[:PORT]    PORT for probes, PORT + 1 the PUB, PORT + 4 for state, bulk and clients
- *     ws://ADDR[:PORT]     the same over WebSocket, for where only that comes through; 10 above the tcp ports
+ *     auto                 this host's only address that is neither loopback nor link-local;
+ *                          if there are several, the address that routes to the first seed
+ *     tcp://ADDR[:PORT]    PORT for probes, PORT + 1 for the PUB, PORT + 4 for state, bulk and clients
+ *     ws://ADDR[:PORT]     the same for networks that only pass WebSocket; by default 10 above the tcp ports
  *     ipc://PATH           sockets PATH.probe, PATH.pub and PATH.bulk, for peers on one host
  *
  * The bound addresses are advertised unless --advertise is given: a plain ADDR replaces the host part of the bound
@@ -16,9 +16,9 @@
 #include "lib/base/arena.h"
 #include "lib/base/buf.h"
 
-#define LISTEN_ADDRESSES_MAX 5 /* three addresses each in a member row, which holds 16 */
+#define LISTEN_ADDRESSES_MAX 5 /* each takes three of the 16 addresses of a member row */
 
-struct listen_list { /* bases, as server_sockets_endpoint() takes them */
+struct listen_list { /* base URIs for server_sockets_endpoint() */
     const char *bases[LISTEN_ADDRESSES_MAX];
     size_t n;
 };
@@ -33,11 +33,9 @@ struct listen_options { /* as given by the user; a count of 0 means absent */
 
 struct listen_addresses {
     struct listen_list binds, advertised;
-    const char *bind,
-        *advertise; /* the address of the first of each that has one: services get it too */
-    const char
-        *http, /* ADDR:PORT for HTTP, beside the first that is bound; NULL: none has an address */
-        *dns;  /* the same for DNS */
+    const char *bind, *advertise; /* the first IP address of each list; also passed to services */
+    const char *http,             /* ADDR:PORT on the first bound IP address, or NULL */
+        *dns;                     /* the same for DNS */
 };
 
 /* Returns 0, or 1 with the error in *why. Strings are allocated in `mem`. */

@@ -10,17 +10,17 @@
 #include "lib/base/time.h"
 
 struct queue_limits {
-    size_t bytes;     /* frames held, with QUEUE_FRAME_COST each */
-    kith_time age_us; /* older ones are stale */
+    size_t bytes;     /* total size, plus QUEUE_FRAME_COST per frame */
+    kith_time age_us; /* older frames are stale */
 };
 
-#define QUEUE_FRAME_COST 64 /* bookkeeping of one frame, so that empty ones cost something too */
+#define QUEUE_FRAME_COST 64 /* per-frame overhead, so that empty frames count too */
 
 struct queue_limits queue_limits_of(enum wire_lane lane);
 
 struct queue_frame;
 
-struct queue { /* zeroed with limits set is valid and empty */
+struct queue { /* to initialize, zero it and set `limits` */
     struct queue_limits limits;
     struct queue_frame *head, *tail;
     size_t bytes, count;
@@ -30,7 +30,7 @@ struct queue { /* zeroed with limits set is valid and empty */
 void queue_deinit(struct queue *q);
 void queue_push(struct queue *q, struct bytes frame, kith_time now_us); /* copies */
 bool queue_peek(struct queue *q, struct bytes *ret, kith_time now_us);  /* drops stale ones first */
-void queue_pop(struct queue *q);                                        /* what peek showed */
+void queue_pop(struct queue *q); /* removes the peeked frame */
 bool queue_empty(const struct queue *q);
 
 #endif

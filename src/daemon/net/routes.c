@@ -7,9 +7,9 @@
 struct route {
     uint64_t number;
     uint32_t socket;
-    struct bytes id; /* of own memory */
+    struct bytes id; /* stored after the struct */
     kith_time used_us;
-    struct route *older, *newer; /* by last use */
+    struct route *older, *newer; /* LRU list */
     TREE_ENTRY(route) by_number;
     TREE_ENTRY(route) by_id;
 };

@@ -14,10 +14,10 @@
      ZMQ_EVENT_HANDSHAKE_FAILED_AUTH)
 #define DESCRIPTORS_MAX (1u << 20)
 
-/* Someone at the other end of an accepted connection. */
+/* The remote end of an accepted connection. */
 struct socket_visitor {
-    char address[ACCEPTED_TEXT]; /* empty: not known, as on the ipc socket */
-    uint64_t handshakes;         /* of the socket when the connection was accepted */
+    char address[ACCEPTED_TEXT]; /* empty if unknown, as on the ipc socket */
+    uint64_t handshakes;         /* the socket's count when the connection was accepted */
 };
 
 static const char unknown[] = "an unknown address";
@@ -87,7 +87,7 @@ static int bind_way(struct server_socket *s, enum socket_role which, const char 
 {
     server_sockets_endpoint(s->uri, sizeof s->uri, way, which);
     sockets_set(s->socket, ZMQ_IPV6, strchr(way, '[') != NULL);
-    /* The file of an ipc socket is the daemon owner's alone by the umask that kithd has from its start. */
+    /* The umask that kithd sets at startup makes an ipc socket private to the daemon's user. */
     return zmq_bind(s->socket, s->uri) < 0;
 }
 
@@ -108,7 +108,7 @@ int server_sockets_bind(struct server_sockets *d, enum socket_role which, const 
         return 1;
     }
     s->monitor = sockets_monitor(d->ctx, s->socket, EVENTS);
-    if (which != SOCKET_SUB) /* a PUB takes nothing in */
+    if (which != SOCKET_SUB) /* a PUB receives no frames */
         pollset_add(d->set, &s->item, s->socket, /* tell= */ NULL, /* arg= */ NULL);
     pollset_add(d->set, &s->monitor_item, s->monitor, /* tell= */ NULL, /* arg= */ NULL);
     return 0;
@@ -139,9 +139,9 @@ static void greet(struct server_sockets *d, const struct server_socket *s, uint3
         v->address[0] = '\0';
 }
 
-/* A connection ended: what was wrong with it, or NULL. Failures carry no descriptor, but libzmq's I/O
- * thread tells the end of the same connection right after. What is no ZeroMQ at all is not told as a
- * failure, but shows: no handshake succeeded at this socket since it was accepted. */
+/* Returns the handshake error of a connection that closed, or NULL. Failure events have no descriptor, but libzmq's
+ * I/O thread reports the disconnect of the same connection right after them. A client that does not speak ZeroMQ
+ * causes no failure event; it is recognized because no handshake has succeeded on this socket since it was accepted. */
 static const char *what_was_wrong(struct server_sockets *d, const struct server_socket *s,
                                   const struct socket_visitor *v)
 {

@@ -10,16 +10,16 @@
 #include "daemon/pollset.h"
 #include "lib/base/time.h"
 
-#define SERVER_SOCKETS_COUNT  5  /* by enum socket_role; SOCKET_SUB stands for its own PUB here */
+#define SERVER_SOCKETS_COUNT  5  /* by enum socket_role; here SOCKET_SUB is this peer's PUB */
 #define SERVER_SOCKETS_BUDGET 64 /* frames taken from one socket in one turn */
 
 struct server_socket {
     void *socket, *monitor;
-    uint64_t handshakes; /* that succeeded */
-    bool websocket;      /* among the ways that it is bound to */
+    uint64_t handshakes; /* number of successful handshakes */
+    bool websocket;      /* at least one endpoint is ws:// */
     struct pollset_item item, monitor_item;
     unsigned budget;
-    char uri[300]; /* that was bound last, or could not be */
+    char uri[300]; /* of the last bind attempt */
 };
 
 struct socket_visitor;
@@ -30,26 +30,26 @@ struct server_sockets {
     struct server_socket by_role[SERVER_SOCKETS_COUNT];
     struct socket_visitor *visitors; /* by descriptor */
     size_t visitors_n;
-    const char *failure; /* of the connection whose end comes next */
+    const char *failure; /* the handshake error for the next disconnect event */
 };
 
-/* Stays where it is; its sockets are in `set` while they are open. */
+/* The struct must not move afterwards. Its sockets are in `set` while they are open. */
 void server_sockets_init(struct server_sockets *d, void *ctx, struct pollset *set);
 void server_sockets_deinit(struct server_sockets *d);
 
-/* Binds to an endpoint of each way. 0, or 1 with errno set: one cannot be bound, d->by_role[which].uri says
- * which, and the socket is closed. SOCKET_LOCAL has its endpoints themselves as ways. */
+/* Binds the socket to its endpoint for each base URI; for SOCKET_LOCAL, the bases are the endpoints. Returns 0, or 1
+ * with errno set. The socket is then closed, and d->by_role[which].uri is the endpoint that failed. */
 int server_sockets_bind(struct server_sockets *d, enum socket_role which, const char *const *ways,
                         size_t ways_n, const struct curve *keys);
 
 void server_sockets_close(struct server_sockets *d, enum socket_role which);
 
-/* The next failed handshake of a socket. False: none. The address may be "an unknown address". */
+/* Returns the socket's next failed handshake, or false if there is none. The address may be "an unknown address". */
 bool server_sockets_watch(struct server_sockets *d, enum socket_role which,
                           const char **ret_address, const char **ret_why);
 
-/* The endpoint of a socket by a way: tcp://HOST:PORT and ws://HOST:PORT with the socket's own port, PORT being
- * that for probes; ipc://PATH with the socket's name behind it. */
+/* Derives a socket's endpoint from a base URI. For tcp://HOST:PORT and ws://HOST:PORT, it adds the socket's offset
+ * to PORT, which is the probe port. For ipc://PATH, it appends the socket's name. */
 void server_sockets_endpoint(char *out, size_t size, const char *way, enum socket_role which);
 
 #endif

@@ -23,8 +23,9 @@ void sockets_keep_alive(int fd)
                    {IPPROTO_TCP, TCP_KEEPINTVL, SOCKETS_KEEPALIVE_AGAIN_S},
                    {IPPROTO_TCP, TCP_USER_TIMEOUT, SOCKETS_VANISHED_MS}};
     for (size_t i = 0; i < sizeof options / sizeof *options; i++)
+        /* It may be closed already. */
         (void)setsockopt(fd, options[i].level, options[i].option, &options[i].value,
-                         sizeof options[i].value); /* it may have ended already */
+                         sizeof options[i].value);
 }
 
 static void set_key(void *socket, int option, const struct key32 *key)
@@ -33,7 +34,7 @@ static void set_key(void *socket, int option, const struct key32 *key)
     assert(rc == 0);
 }
 
-/* Every handle costs a descriptor; running out of them is a wrong limit, not a condition. */
+/* Each socket needs a descriptor. Running out is a configuration error, and is fatal. */
 static void *open_socket(void *ctx, int type)
 {
     void *socket = zmq_socket(ctx, type);
@@ -68,11 +69,11 @@ void *sockets_client(void *ctx, int type, const struct curve *keys, struct bytes
     sockets_set(socket, ZMQ_RECONNECT_IVL_MAX, SOCKETS_RECONNECT_MAX_MS);
     sockets_set(socket, ZMQ_CONNECT_TIMEOUT, SOCKETS_CONNECT_MS);
     if (type == ZMQ_SUB || type == ZMQ_XSUB) {
-        /* Subscriptions go out through the same pipe, and those over its mark vanish. */
+        /* Subscriptions use the send pipe, and would be dropped above its high-water mark. */
         sockets_set(socket, ZMQ_SNDHWM, 0);
         sockets_set(socket, ZMQ_RCVHWM, SOCKETS_PUB_HWM);
     } else {
-        /* A frame leaves the queue only when there is a connection that may carry it. */
+        /* Frames stay in Kith's own queue until the connection is established. */
         sockets_set(socket, ZMQ_IMMEDIATE, 1);
     }
     if (id.len > 0) {
@@ -94,8 +95,8 @@ void *sockets_server(void *ctx, int type, const struct curve *keys, const char *
     set_common(socket);
     sockets_set(socket, ZMQ_BACKLOG, SOCKETS_BACKLOG);
     if (type == ZMQ_ROUTER) {
-        /* A connection that came back takes its routing id over from its dead forerunner; an
-         * answer that cannot be sent is an error to count, not a silent drop. */
+        /* A reconnecting client takes over the routing id of its dead connection. An undeliverable response returns
+         * an error, so that it can be counted. */
         sockets_set(socket, ZMQ_ROUTER_HANDOVER, 1);
         sockets_set(socket, ZMQ_ROUTER_MANDATORY, 1);
     } else {
@@ -121,14 +122,14 @@ void sockets_close(void **socket)
 
 void *sockets_monitor(void *ctx, void *socket, int events)
 {
-    /* Names of inproc endpoints only have to differ. */
+    /* The endpoint name only has to be unique. */
     static atomic_ulong count;
     char name[64];
     snprintf(name, sizeof name, "inproc://monitor-%lu", atomic_fetch_add(&count, 1));
     int rc = zmq_socket_monitor(socket, name, events);
     assert(rc == 0);
     void *monitor = open_socket(ctx, ZMQ_PAIR);
-    sockets_set(monitor, ZMQ_RCVHWM, 0); /* counts from the connect on */
+    sockets_set(monitor, ZMQ_RCVHWM, 0); /* must be set before connecting */
     rc = zmq_connect(monitor, name);
     assert(rc == 0);
     return monitor;
@@ -136,7 +137,7 @@ void *sockets_monitor(void *ctx, void *socket, int events)
 
 bool sockets_monitor_read(void *monitor, struct sockets_event *ret)
 {
-    /* Two frames: event (16 bits) and value (32 bits), then its own endpoint as text. */
+    /* Two frames: the event (16 bits) and value (32 bits), then the endpoint as text. */
     uint8_t head[6];
     char endpoint[256];
     int len = zmq_recv(monitor, head, sizeof head, ZMQ_DONTWAIT);

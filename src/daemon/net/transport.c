@@ -15,13 +15,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#define TICK_US     (1 * KITH_SEC)  /* idle connections and old routes are looked for, */
-#define TICK_LATE   (1 * KITH_SEC)  /* so much later if nothing else wakes the thread */
-#define REBIND_US   (50 * KITH_MS)  /* a closed socket's port is free soon after */
-#define GATEWAY_US  (5 * KITH_SEC)  /* what has its port may end */
-#define REVOKE_US   (500 * KITH_MS) /* what was just published, the revocation too, gets out */
-#define QUIET_US    (3 * KITH_SEC)  /* with a new ring key: others get theirs a moment later */
-#define EXIT_LINGER 200             /* ms that libzmq may use for what was handed to it last */
+#define TICK_US     (1 * KITH_SEC)  /* interval for expiring idle connections and routes */
+#define TICK_LATE   (1 * KITH_SEC)  /* allowed delay if nothing else wakes the thread */
+#define REBIND_US   (50 * KITH_MS)  /* retry delay; a closed socket's port is soon free */
+#define GATEWAY_US  (5 * KITH_SEC)  /* retry delay if the gateway's port is in use */
+#define REVOKE_US   (500 * KITH_MS) /* lets published frames, including the revocation, be sent */
+#define QUIET_US    (3 * KITH_SEC)  /* mutes handshake errors while a new ring key spreads */
+#define EXIT_LINGER 200             /* ms for libzmq to send its remaining frames */
 
 struct transport {
     void *ctx;
@@ -30,7 +30,7 @@ struct transport {
     char *ipc;
     struct curve keys;
     struct key32 gateway; /* secret key of the socket for other clusters; zero: there is none */
-    bool gateway_said;    /* that it cannot be bound */
+    bool gateway_said;    /* reset when a bind succeeds */
     struct server_sockets sockets;
     struct zap *zap;
     struct pollset set;
@@ -40,11 +40,11 @@ struct transport {
     struct hourly *hourly;
     struct bypass bypass;
     kith_time tick_us, rebind_us, quiet_us;
-    unsigned rebinds; /* bits of sockets that rebind_us is for */
+    unsigned rebinds; /* bit set of the socket roles to rebind at rebind_us */
     uint64_t dropped_replies, refused;
 };
 
-/* ---- life ---- */
+/* ---- creation and teardown ---- */
 
 static void on_refused(void *arg, const char *address, const char *why)
 {
@@ -144,7 +144,7 @@ static void rebind_at(struct transport *t, unsigned sockets, kith_time at_us)
     t->rebind_us = kith_time_min(t->rebind_us, at_us);
 }
 
-/* A cluster goes on without its bridges: that it cannot be bound is said, and tried again. */
+/* A cluster works without its bridges, so a failed bind is only logged and retried. */
 static void bind_gateway(struct transport *t, kith_time now_us)
 {
     const char *ways[TRANSPORT_WAYS_MAX];
@@ -165,7 +165,7 @@ static void bind_gateway(struct transport *t, kith_time now_us)
     rebind_at(t, 1u << SOCKET_GATEWAY, now_us + GATEWAY_US);
 }
 
-/* With this secret key, by TCP; zero: it is closed. */
+/* Binds the gateway socket over TCP with this secret key, or closes it if the key is zero. */
 static void set_gateway(struct transport *t, const struct key32 *secret, kith_time now_us)
 {
     if (key32_compare(&t->gateway, secret) == 0)
@@ -177,7 +177,7 @@ static void set_gateway(struct transport *t, const struct key32 *secret, kith_ti
         bind_gateway(t, now_us);
 }
 
-/* Sockets are closed by another thread: a port may be taken for a moment. */
+/* libzmq closes sockets in another thread, so a port may still be in use for a moment. A failed bind is retried. */
 static void rebind(struct transport *t, kith_time now_us)
 {
     unsigned due = t->rebinds;
@@ -193,8 +193,8 @@ static void rebind(struct transport *t, kith_time now_us)
         bind_gateway(t, now_us);
 }
 
-/* Sockets for others are bound when the ring's keys are known, that is when this peer has joined. Whoever could not
- * take its ports then would leave a member behind that nobody reaches. */
+/* Checks at startup that the ports are free. They are bound only after this peer has joined and knows the ring's
+ * keys, and a failure at that point would leave an unreachable member in the cluster. */
 static int try_ports(const struct transport *t)
 {
     struct buf why = {0};
@@ -262,13 +262,13 @@ void transport_admit(struct transport *t, const struct effect_admit *a, kith_tim
 {
     if (!zap_admit(t->zap, &a->key, a->on) || a->on || t->keys.insecure)
         return;
-    /* libzmq cannot cut one subscriber off. The others come back within SOCKETS_RECONNECT_MS, and
-     * what they missed is repaired. */
+    /* libzmq cannot disconnect a single subscriber. The others reconnect within SOCKETS_RECONNECT_MS, and
+     * anti-entropy repairs the rows that they missed. */
     if (t->sockets.by_role[SOCKET_SUB].socket != NULL)
         rebind_at(t, 1u << SOCKET_SUB, now_us + REVOKE_US);
 }
 
-/* ---- out ---- */
+/* ---- sending ---- */
 
 void transport_send(struct transport *t, const struct effect_send *send, kith_time now_us)
 {
@@ -320,7 +320,7 @@ void transport_carry(struct transport *t, const struct effect *e, kith_time now_
         set_gateway(t, &e->gateway.ring_secret, now_us);
 }
 
-/* ---- past the machine ---- */
+/* ---- byte streams that bypass the state machine ---- */
 
 bool transport_let_past(struct transport *t, const struct effect_stream *e)
 {
@@ -394,7 +394,7 @@ kith_time transport_deadline(const struct transport *t)
     return kith_time_min(at_us, links_deadline(t->links));
 }
 
-/* ---- in ---- */
+/* ---- receiving ---- */
 
 static bool receive_socket(struct transport *t, enum socket_role which, kith_time now_us,
                            struct event_frame *ret)
@@ -445,7 +445,7 @@ bool transport_link(struct transport *t, struct event_link *ret)
     return links_news(t->links, ret);
 }
 
-/* ---- end ---- */
+/* ---- shutdown and statistics ---- */
 
 void transport_flush(struct transport *t, kith_time within_us)
 {

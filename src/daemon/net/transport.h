@@ -16,25 +16,24 @@
 #include "daemon/pollset.h"
 
 #define TRANSPORT_WAYS_MAX    5
-#define TRANSPORT_SOCKETS_MAX 8192 /* three a connection; libzmq takes 16 bytes for each at once */
+#define TRANSPORT_SOCKETS_MAX 8192 /* three per connection; libzmq preallocates 16 bytes for each */
 
-#define TRANSPORT_INSIDE "inproc://kithd" /* the daemon's own threads ask the peer here, */
+#define TRANSPORT_INSIDE "inproc://kithd" /* for the daemon's own threads */
 
 struct transport_config {
-    const char *const
-        *ways;       /* that the sockets are bound on, as server_sockets_endpoint() takes them */
-    size_t ways_n;   /* up to TRANSPORT_WAYS_MAX */
-    const char *ipc; /* path of the local socket; NULL: none */
+    const char *const *ways; /* base URIs to bind, see server_sockets_endpoint() */
+    size_t ways_n;           /* up to TRANSPORT_BASES_MAX */
+    const char *ipc;         /* path of the local socket; NULL: none */
     struct ulid node;
     uint64_t nonce;    /* random: makes routing ids unguessable and new at each start */
-    struct curve keys; /* what is known of the ring's keys at start */
+    struct curve keys; /* the keys that are known at startup */
 };
 
 struct transport_counters {
     uint64_t frames_in, frames_out, bytes_in, bytes_out;
-    uint64_t dropped_replies; /* the way back was gone or full */
-    uint64_t refused;         /* handshakes */
-    uint64_t malformed;       /* messages of more parts than one frame */
+    uint64_t dropped_replies; /* the return route was gone or full */
+    uint64_t refused;         /* failed handshakes */
+    uint64_t malformed;       /* discarded multipart messages */
 };
 
 struct transport;
@@ -42,20 +41,22 @@ struct transport;
 struct transport *transport_new(const struct transport_config *c); /* copies */
 void transport_free(struct transport *t);
 
-/* Binds the ipc socket and, with insecure, all others. 0, or 1: logged, the daemon cannot run. */
+/* Binds the ipc socket and, in insecure mode, all others. Returns 0, or 1 after logging a fatal error. */
 int transport_start(struct transport *t);
 
-/* with DEALERs of this context. What comes so counts as the ipc socket's: whoever listens to others has to know
- * who they are. All of it is closed before transport_free(). */
+/* Returns the ZeroMQ context in which other threads connect DEALERs to TRANSPORT_INPROC. Their frames count as
+ * coming from the ipc socket, so a thread that serves external clients must authenticate them. Close all such
+ * sockets before transport_free(). */
 void *transport_context(const struct transport *t);
 
 const struct curve *transport_keys(const struct transport *t); /* borrowed until the next call */
 
-/* The ring's keys are known: binds, as transport_start() does. They have changed: binds again, by and by. */
+/* Sets the ring's keys. The first secret key binds the sockets, with the same results as transport_start(). A
+ * changed key rebinds them in a later turn. */
 int transport_ring(struct transport *t, const struct effect_ring *ring);
 
 void transport_send(struct transport *t, const struct effect_send *send, kith_time now_us);
-/* EFFECT_SEND, REPLY, PUBLISH, SUBSCRIBE or GATEWAY, by the functions here. */
+/* Executes an EFFECT_SEND, EFFECT_REPLY, EFFECT_PUBLISH, EFFECT_SUBSCRIBE or EFFECT_GATEWAY. */
 void transport_carry(struct transport *t, const struct effect *e, kith_time now_us);
 void transport_reply(struct transport *t, const struct effect_reply *reply);
 void transport_publish(struct transport *t, struct bytes frame);
@@ -64,28 +65,27 @@ void transport_subscribe(struct transport *t, const struct effect_subscribe *s, 
 /* A key that is no longer admitted soon loses its subscription too: the PUB is bound again. */
 void transport_admit(struct transport *t, const struct effect_admit *a, kith_time now_us);
 
-/* The frames of this route are those of a byte stream from now on, and go past (daemon/transfer/bypass.h). False: too
- * many do. */
+/* Makes the route a byte stream, whose frames bypass the state machine (daemon/transfer/bypass.h). Returns false if
+ * there are too many such routes. */
 bool transport_let_past(struct transport *t, const struct effect_stream *e);
 
-/* What the thread waits for, between two turns: all of the transport's, and what the caller adds of its own and removes
- * before transport_free(). */
+/* Returns the thread's poll set. The caller may add its own items, and must remove them before transport_free(). */
 struct pollset *transport_set(struct transport *t);
-/* After each wait: handles what is no frame (handshakes, links, queues). */
+/* Call after each wait. Handles everything except incoming frames: handshakes, connections and queues. */
 void transport_turn(struct transport *t, kith_time now_us);
-kith_time transport_deadline(const struct transport *t); /* when to take a turn anyway */
+kith_time transport_deadline(const struct transport *t); /* latest time for the next turn */
 
-/* Frames are taken by urgency. */
+/* Classes of incoming frames, most urgent first. */
 enum transport_class { TRANSPORT_MEMBER, TRANSPORT_TOPIC, TRANSPORT_REST };
 
 /* The next frame of a class in this turn; borrowed until the next call. */
 bool transport_receive(struct transport *t, enum transport_class class, kith_time now_us,
                        struct event_frame *ret);
 
-/* The next own connection that came up or went down; borrowed until the next call. */
+/* Returns the next outgoing connection that came up or went down; valid until the next call. */
 bool transport_link(struct transport *t, struct event_link *ret);
 
-/* Before the end: gives what is queued up to `within_us` to leave. Frees nothing. */
+/* Call before exiting. Waits up to `within_us` for queued frames to be sent. Frees nothing. */
 void transport_flush(struct transport *t, kith_time within_us);
 
 struct transport_counters transport_counters(const struct transport *t);

@@ -40,16 +40,16 @@ struct zap {
     zap_refused *refused;
     void *arg;
     struct admitted_tree keys;
-    struct request *first, **end; /* that wait, the oldest first */
+    struct request *first, **end; /* delayed requests, oldest first */
     size_t waiting;
 };
 
-/* One request: the parts of RFC 27, behind the routing id of the asking session. */
+/* One request: the routing id of the requesting session, then the parts defined by RFC 27. */
 struct request {
     uint8_t part[FRAMES_MAX][PART_MAX];
     size_t len[FRAMES_MAX];
     size_t count;
-    struct handler *handler; /* that received it */
+    struct handler *handler; /* the handler that received the request */
     struct request *next;
     struct key32 key;
     kith_time until_us;
@@ -81,7 +81,7 @@ static void open_handler(struct zap *z, struct handler *h)
 static void bind_handler(struct handler *h)
 {
     int rc = zmq_bind(h->socket, ENDPOINT);
-    assert(rc == 0); /* one peer, one context */
+    assert(rc == 0); /* each context has only one peer */
 }
 
 static void close_handler(struct handler *h)

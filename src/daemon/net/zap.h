@@ -21,7 +21,7 @@
 #define ZAP_PUB    "pub"
 
 #define ZAP_TIMEOUT_US  KITH_SEC /* libzmq itself gives up after SOCKETS_HANDSHAKE_MS */
-#define ZAP_WAITING_MAX 64       /* the next one is refused at once */
+#define ZAP_WAITING_MAX 64       /* delayed requests; further ones are refused immediately */
 #define ZAP_QUIET_US    (2 * KITH_SEC)
 #define ZAP_DRAIN_US    (250 * KITH_MS)
 
@@ -38,7 +38,8 @@ void zap_free(struct zap *z);
 void zap_turn(struct zap *z, kith_time now_us);
 kith_time zap_deadline(const struct zap *z);
 
-/* True: that was news. Those who waited with this key are let in. */
+/* Admits or revokes a key, and accepts the delayed requests of a newly admitted key. Returns true if the key's
+ * status changed. */
 bool zap_admit(struct zap *z, const struct key32 *key, bool on);
 
 /* The key in a User-Id, zero when there is none. */

@@ -21,7 +21,7 @@
 struct flow {
     struct flow *next;
     struct bytes tuple;             /* the original direction, as the kernel wrote it */
-    uint32_t client, asked, server; /* `server` answers for the address `asked` */
+    uint32_t client, asked, server; /* `dest` is the destination before DNAT, `server` after it */
     uint16_t client_port, asked_port;
     uint8_t protocol;
     bool translated, answered, established;

@@ -15,7 +15,7 @@
 void firewall_init(struct firewall *f)
 {
     *f = (struct firewall){.iptables_changed = true};
-    /* Without them nft fails too, and says why. */
+    /* Errors are ignored: without netlink, nft fails too and reports the cause. */
     (void)netlink_open(&f->requests, NETLINK_NETFILTER, /* groups= */ 0);
     (void)netlink_open(&f->watch, NETLINK_NETFILTER, 1u << (NFNLGRP_NFTABLES - 1));
 }

@@ -1,8 +1,8 @@
 #ifndef KITH_DAEMON_FIREWALL_H
 #define KITH_DAEMON_FIREWALL_H
 /*
- * Keeps the nftables table of this host (core/network/ruleset.h) equal to the plan. It applies differences, and the
- * whole table at first, after an error, and when another program has changed it.
+ * Keeps the nftables table of this host (core/network/ruleset.h) equal to the plan. It normally applies only
+ * differences. It loads the whole table the first time, after an error, and when another program has changed it.
  *
  * An accept in one table does not override a drop in another. So where iptables filters forwarded or incoming packets,
  * as with Docker and ufw, rules for Kith's links are inserted there too.
@@ -20,7 +20,7 @@ struct firewall {
     struct ruleset loaded;
     struct table_print print;
     bool intact;           /* the kernel has `loaded` */
-    bool iptables_changed; /* firewall_admit() is due */
+    bool iptables_changed; /* firewall_allow_in_iptables() is due */
 };
 
 void firewall_init(struct firewall *f);
@@ -29,11 +29,11 @@ void firewall_deinit(struct firewall *f); /* leaves the table */
 /* 0, or 1 with the cause and the remedy in *why. */
 int firewall_apply(struct firewall *f, const struct network_plan *plan, const struct bytes *closed,
                    uint32_t closed_n, struct buf *why);
-/* When watch.fd is readable. Clears `intact` if the table was damaged. */
+/* Call when watch.fd is readable. Clears `intact` if another program changed the table. */
 void firewall_notice(struct firewall *f);
 /* Inserts the iptables rules, where they are needed and missing. */
 void firewall_admit(struct firewall *f);
-/* The table and the iptables rules. */
+/* Removes the nftables table and the iptables rules. */
 void firewall_remove(struct firewall *f);
 
 #endif

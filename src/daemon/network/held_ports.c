@@ -13,7 +13,7 @@ struct held_port {
     int fd;
 };
 
-/* A socket that does not listen, or -1 with errno. */
+/* Returns a bound socket that does not listen, or -1 with errno set. */
 static int hold(const struct host_port *at)
 {
     struct sockaddr_in address = {
@@ -21,7 +21,7 @@ static int hold(const struct host_port *at)
     bool tcp = at->protocol == PORT_PROTOCOL_TCP;
     int fd = socket(AF_INET, (tcp ? SOCK_STREAM : SOCK_DGRAM) | SOCK_CLOEXEC, 0);
 
-    if (fd >= 0) /* listener_watch.h recognizes it by that */
+    if (fd >= 0) /* listener_watch.h ignores sockets with this mark */
         setsockopt(fd, SOL_SOCKET, SO_MARK, &(int){RULESET_MARK}, sizeof(int));
     if (fd < 0 || bind(fd, (struct sockaddr *)&address, sizeof address) == 0)
         return fd;
@@ -39,7 +39,7 @@ static int hold(const struct host_port *at)
     return -1;
 }
 
-/* First, because a port that moves to another address would conflict with itself. */
+/* Runs before any bind, because a port that moves to another address would conflict with itself. */
 static void release_unwanted(struct held_ports *h, const struct network_plan *plan)
 {
     uint32_t k = 0, kept = 0;

@@ -9,7 +9,7 @@
 
 struct held_port;
 
-struct held_ports {          /* a zeroed one is valid and empty */
+struct held_ports {          /* valid and empty when zeroed */
     struct held_port *items; /* in the order of network_plan.ports */
     uint32_t count;
 };

@@ -18,7 +18,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#define EPHEMERAL_LOW 32768u /* unconnected UDP sockets from here on are clients */
+#define EPHEMERAL_LOW 32768u /* unconnected UDP sockets from this port up are clients */
 #define SOCKET_LINK   "socket:["
 
 struct socket_found {
@@ -47,7 +47,7 @@ void listener_watch_deinit(struct listener_watch *w)
     arena_deinit(&w->mem);
 }
 
-/* False: it is an IPv6 socket that takes no IPv4. */
+/* Returns false for an IPv6 socket that does not accept IPv4. */
 static bool ipv4_of(const struct inet_diag_msg *m, struct bytes attributes, uint32_t *ret)
 {
     const uint32_t *words = m->id.idiag_src;
@@ -152,7 +152,7 @@ static int compare_sockets(const void *a, const void *b)
     return x->port != y->port ? (int)x->port - (int)y->port : host_port_compare(x, y);
 }
 
-/* Sorts them, drops duplicates and what does not fit, and returns a hash of the rest. */
+/* Sorts the sockets, drops duplicates and any beyond the limit, and returns a hash of the rest. */
 static uint64_t normalize(struct socket_found *all, size_t *n)
 {
     struct buf text = {0};

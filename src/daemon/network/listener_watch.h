@@ -9,10 +9,11 @@
 #include "lib/base/time.h"
 
 #define LISTENER_WATCH_EVERY_US (3 * KITH_SEC)
-#define LISTENER_WATCH_SEARCH_US                                                                   \
-    (30 * KITH_MS) /* in /proc; programs that are not found by then stay unnamed */
-#define LISTENER_WATCH_RESEND                                                                      \
-    20 /* polls; older hosts may have kept the last report from being stored */
+/* The time limit for searching /proc. Programs that are not found by then stay unnamed. */
+#define LISTENER_WATCH_SEARCH_US (30 * KITH_MS)
+/* An unchanged report is repeated after this many polls, since hosts with an older release may have prevented it
+ * from being stored. */
+#define LISTENER_WATCH_RESEND 20
 
 struct listener_watch {
     uint16_t skip_low, skip_high;
@@ -23,13 +24,13 @@ struct listener_watch {
     struct arena mem;
 };
 
-/* Ports from skip_low to skip_high are left out: Kith gives them to its own instances. False: there is nothing to
- * watch, because kithd does not run as root, or is one of several on this machine's loopback addresses. */
+/* Ports from skip_low to skip_high are ignored, because Kith assigns them to its instances. Returns false if there
+ * is nothing to watch: kithd does not run as root, or is one of several on this machine's loopback addresses. */
 bool listener_watch_init(struct listener_watch *w, const char *bind, uint16_t skip_low,
                          uint16_t skip_high);
-void listener_watch_deinit(struct listener_watch *w); /* fine with a zeroed one */
+void listener_watch_deinit(struct listener_watch *w); /* accepts a zeroed struct */
 
-/* True: *ret is to be reported; it is borrowed until the next call. */
+/* Returns true if *ret should be reported. It is valid until the next call. */
 bool listener_watch_poll(struct listener_watch *w, struct port_listeners *ret);
 
 #endif

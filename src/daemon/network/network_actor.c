@@ -14,15 +14,15 @@
 
 #include <unistd.h>
 
-#define ETHERNET_MTU 1500u /* larger uplinks count as this, because other hosts may not have them */
+#define ETHERNET_MTU 1500u /* caps the uplink MTU, since other hosts may not support more */
 
 struct network_actor {
     const struct network_actor_config *config;
     zsock_t *pipe;
     struct arena mem;
     struct job *job; /* has the newest plan; NULL: none yet */
-    struct network_plan
-        served; /* what the table has, without the ports that are taken; in served_mem */
+    /* The loaded plan, without ports that other programs use; in served_mem. */
+    struct network_plan served;
     struct arena served_mem;
     struct buf reported; /* the last status, encoded */
     struct routing routing;
@@ -30,7 +30,7 @@ struct network_actor {
     struct tunnel tunnel;
     struct held_ports ports;
     bool review;          /* links and routes have to be checked */
-    struct buf collision; /* as of the last review */
+    struct buf collision; /* describes a route that collided with the range at the last review */
     uint32_t mtu;
     kith_time due_us, admit_us;
 };
@@ -61,7 +61,7 @@ static void survey(struct network_actor *a, const struct network_plan *plan)
     a->mtu = a->config->mtu ? a->config->mtu : uplink - TUNNEL_OVERHEAD;
 }
 
-/* The table comes first: nothing is forwarded before it filters. */
+/* The nftables table is loaded first, so that no packet is forwarded unfiltered. */
 static int apply_table(struct network_actor *a, const struct network_plan *plan, struct buf *why)
 {
     const struct network_setup *setup = &a->routing.setup;
@@ -92,7 +92,7 @@ static void set_up(struct network_actor *a, struct network_plan plan, struct net
     if (a->review)
         survey(a, &plan);
     status->mtu = a->mtu;
-    if (same || !a->collision.len) { /* what runs is still served after a collision */
+    if (same || !a->collision.len) { /* a collision does not stop an existing setup */
         held_ports_update(&a->ports, &plan, status, mem);
         if (apply_table(a, &plan, why) != 0 ||
             (a->review && routing_apply(&a->routing, why) != 0) ||

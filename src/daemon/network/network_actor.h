@@ -16,12 +16,12 @@
 
 #include <czmq.h>
 
-#define NETWORK_ACTOR_NOTICE_US (200 * KITH_MS) /* after a change of links, routes or iptables */
+#define NETWORK_ACTOR_NOTICE_US (200 * KITH_MS) /* debounces changes of links, routes or iptables */
 #define NETWORK_ACTOR_RETRY_US  (2 * KITH_SEC)
-#define NETWORK_ACTOR_REVIEW_US                                                                    \
-    (1 * KITH_MIN) /* legacy iptables and sysctls send no notifications */
+/* The interval of full checks, because legacy iptables and sysctls send no notifications. */
+#define NETWORK_ACTOR_REVIEW_US (1 * KITH_MIN)
 
-struct network_actor_config { /* used until the actor has ended */
+struct network_actor_config { /* must outlive the actor */
     const char *data;
     struct ulid node;
     uint32_t mtu; /* of containers and the tunnel; 0: derived from the uplink */
@@ -32,7 +32,7 @@ struct network_actor_config { /* used until the actor has ended */
 };
 
 zactor_t *network_actor_new(const struct network_actor_config *config);
-/* The host leaves the cluster: removes everything before the actor ends. Fine with NULL. */
+/* Call when the host leaves the cluster, to remove the whole network setup before the actor exits. Accepts NULL. */
 void network_actor_leave(zactor_t *actor);
 
 #endif

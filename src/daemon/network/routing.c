@@ -19,7 +19,7 @@
 
 #define SETUP_FILE "routing"
 #define RULE_OWN   90u /* the host's own packets are routed as usual */
-#define RULE_GUARD 91u /* others only if the table has marked them */
+#define RULE_GUARD 91u /* other packets are routed only if the nftables table marked them */
 
 static bool is_ours(const char *link)
 {
@@ -49,7 +49,7 @@ void routing_deinit(struct routing *r)
     arena_deinit(&r->mem);
 }
 
-/* ---- the routes of others ---- */
+/* ---- existing routes ---- */
 
 struct survey {
     struct network_range range;
@@ -116,7 +116,7 @@ bool routing_collides(struct routing *r, struct network_range range, uint32_t *r
     return true;
 }
 
-/* ---- ours ---- */
+/* ---- Kith's routes ---- */
 
 static int change_rule(struct routing *r, uint32_t priority, bool add)
 {
@@ -151,7 +151,7 @@ static bool is_on(const char *path)
     return on;
 }
 
-/* Nothing if the host is a router already. */
+/* Lists the links with forwarding off in setup.closed. Does nothing if the host is already a router. */
 static void find_closed(struct routing *r)
 {
     struct if_nameindex *links = is_on("/proc/sys/net/ipv4/ip_forward") ? NULL : if_nameindex();

@@ -1,7 +1,8 @@
 #ifndef KITH_DAEMON_ROUTING_H
 #define KITH_DAEMON_ROUTING_H
 /*
- * The host's address in its block, the routes and routing rules for the range, and IP forwarding.
+ * Sets up the host's address in its block (its subnet of the private range), the routes and routing rules for the
+ * range, and IP forwarding.
  *
  * DATA/network/routing records what was set up during this boot, so that a later daemon can change or remove it.
  */
@@ -24,12 +25,13 @@ void routing_deinit(struct routing *r); /* leaves everything in place */
 bool routing_collides(struct routing *r, struct network_range range, uint32_t *ret_mtu,
                       struct buf *why);
 
-/* Before the table is loaded: records the block, and the links that do not forward yet. What was set up for another
- * block is removed. 0, or 1 with the cause in *why. */
+/* Call before the nftables table is loaded. Records the block and the links that do not forward yet, and removes the
+ * setup of any previous block. Returns 0, or 1 with the cause in *why. */
 int routing_record(struct routing *r, const struct network_plan *plan, struct buf *why);
-/* After the table is loaded: adds what is missing. 0, or 1 with the cause in *why. */
+/* Call after the table is loaded. Adds any missing rules, link, address and routes. Returns 0, or 1 with the cause
+ * in *why. */
 int routing_apply(struct routing *r, struct buf *why);
-/* Also the veth pairs that are left, so that nothing depends on the table any more. */
+/* Removes the setup, including any remaining veth pairs, so that nothing depends on the table any more. */
 void routing_remove(struct routing *r);
 
 #endif

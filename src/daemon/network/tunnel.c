@@ -34,7 +34,7 @@ void tunnel_deinit(struct tunnel *t)
     arena_deinit(&t->mem);
 }
 
-/* Before every change, so that a daemon that is killed meanwhile leaves no wrong record. */
+/* Called before every change, so that a daemon that is killed during it leaves no stale record. */
 static void remove_record(const struct tunnel *t)
 {
     char path[RUNDIR_PATH_MAX];

@@ -24,12 +24,13 @@ struct tunnel {
 void tunnel_init(struct tunnel *t, const char *dir, const struct ulid *node);
 void tunnel_deinit(struct tunnel *t); /* leaves the link */
 
-/* Before the table changes: removes the peers that do not hold their block any more. */
+/* Call before the nftables table changes. Removes the peers that no longer hold their block. */
 void tunnel_prune(struct tunnel *t, const struct network_plan *plan);
-/* After it: everything else. 0, or 1 with the cause and the remedy in *why. */
+/* Call after the table has changed. Creates and configures the link, and adds peers. Returns 0, or 1 with the cause
+ * and the remedy in *why. */
 int tunnel_apply(struct tunnel *t, struct netlink *routes, const struct network_plan *plan,
                  uint32_t mtu, struct buf *why);
-/* The link was deleted. */
+/* Discards the recorded configuration. Call after the link was deleted. */
 void tunnel_forget(struct tunnel *t);
 
 #endif

@@ -20,7 +20,7 @@
 #define SOCKETS   "/var/run/wireguard"
 #define TIMEOUT_S 10
 
-/* NULL: its address is not known, so it has to make the first contact. */
+/* Returns NULL if the peer's address is unknown; the peer must then initiate the connection. */
 static struct addrinfo *endpoint_of(const struct tunnel_peer *peer)
 {
     char host[TUNNEL_PEER_HOST_MAX + 1], port[8];
@@ -112,7 +112,7 @@ static void write_change(struct buf *out, const struct wireguard_change *c,
 {
     char host[NI_MAXHOST];
 
-    buf_reserve(out, 1024); /* no copy of the key is left behind by growing */
+    buf_reserve(out, 1024); /* so that no reallocation leaves a copy of the key */
     buf_str(out, "set=1\n");
     if (c->device != NULL) {
         write_key(out, "private_key", &c->device->secret);

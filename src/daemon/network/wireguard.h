@@ -10,11 +10,11 @@
 
 struct wireguard_change {
     const char *link;
-    const struct network_plan
-        *device; /* sets key and port, and removes all peers first; NULL: keeps them */
+    /* If not NULL, sets key and port, and first removes all peers. */
+    const struct network_plan *device;
     const struct tunnel_peer *peer; /* NULL: none */
-    bool remove;                    /* the peer, instead of adding or updating it */
-    bool keepalive;                 /* towards the peer */
+    bool remove;                    /* remove `peer` instead of adding or updating it */
+    bool keepalive;                 /* send keepalives to `peer` */
 };
 
 /* 0 or a positive errno. */
