@@ -75,7 +75,8 @@ static void note_desired(struct altered *a, const struct catalog *c, const struc
     } else if (desired == DESIRED_REMOVED && spec->data == DATA_KIND_STATE) {
         a->lasting = "it removed a service with data, and its slots might not get that data back";
     } else if (desired == DESIRED_REMOVED) {
-        /* Former names go with their services, which the same command may remove. */
+        /* Replace references to previous names: such a name is deleted with its service, which the same command may
+         * remove. */
         struct service_spec kept = rename_reworded(c, spec, &a->mem);
         struct wire_error err;
 

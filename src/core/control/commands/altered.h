@@ -7,27 +7,28 @@
  */
 #include "core/control/catalog/catalog.h"
 
-#define ALTERED_EVERY_HOST UINT32_MAX /* as a count */
-#define ALTERED_BYTES_MAX  65536u     /* of the specifications in one command */
+#define ALTERED_EVERY_HOST UINT32_MAX /* The count of a service that runs on every host. */
+#define ALTERED_BYTES_MAX  65536u /* Total size of the specifications recorded for one command. */
 
-struct altered { /* a zeroed one is valid and empty */
+struct altered { /* A zeroed struct is valid and empty. */
     struct alteration *items;
     uint32_t count;
     size_t bytes;
-    const char *lasting; /* why it cannot be undone; NULL: it can */
+    const char *lasting; /* Why the command cannot be undone; NULL if it can. */
     struct arena mem;
 };
 
 void altered_deinit(struct altered *a);
-/* A second change of the same thing continues the first. Texts are copied. */
+/* Records a change, copying its strings. A second change of the same object and aspect updates the first record. If
+ * a size limit is exceeded, the command is marked irreversible instead. */
 void altered_add(struct altered *a, const struct alteration *one);
 
-/* Before the row is written. */
+/* Record how a new count row or service row differs from the catalog. Call these before writing the row. */
 void altered_count(struct altered *a, const struct service *s, uint32_t count, bool every_host);
 void altered_service(struct altered *a, const struct catalog *c, const struct ulid *id,
                      const struct service_row *row);
 
-/* The count of a service, as it is noted. */
+/* Returns the service's count, or ALTERED_EVERY_HOST. */
 uint32_t altered_count_of(const struct service *s);
 
 #endif

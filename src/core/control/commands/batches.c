@@ -53,7 +53,7 @@ int64_t batch_deadline_ms(const struct batch_row *row, uint32_t k)
     return row->at_ms + (int64_t)(own ? own : all);
 }
 
-/* ---- whether it makes sense ---- */
+/* ---- validation ---- */
 
 static bool can_wait(const struct change *change)
 {
@@ -73,7 +73,7 @@ static bool can_wait(const struct change *change)
     }
 }
 
-/* What is wrong with a step; NULL: nothing. Adds its name to those of the earlier steps. */
+/* Returns why step k is invalid, or NULL. Adds the step's name to `earlier`. */
 static const char *fault_of(const struct submit_batch *batch, uint32_t k,
                             struct name_index *earlier, struct arena *mem)
 {
@@ -128,9 +128,9 @@ static bool vet(struct draft *r, const struct submit_batch *batch)
     return !r->text.len;
 }
 
-/* ---- names become ULIDs ---- */
+/* ---- binding names to service ids ---- */
 
-/* An earlier step may give the name to another service. */
+/* Whether a step before k renames a service from or to this name. */
 static bool is_contested(const struct submit_batch *batch, uint32_t k, struct bytes name)
 {
     for (uint32_t j = 0; j < k; j++) {
@@ -172,9 +172,9 @@ static void bind_names(struct draft *r, struct submit_batch *batch)
     batch->steps = steps;
 }
 
-/* ---- all or nothing ---- */
+/* ---- dry run of all-or-nothing batches ---- */
 
-/* A command outside of the batch that one of it depends on, and that is not done; NULL: none. */
+/* Returns an unfinished command outside the batch that a step depends on, or NULL. */
 static const struct ulid *awaited(struct draft *r, const struct submit_batch *batch,
                                   bool *ret_known)
 {
@@ -193,7 +193,7 @@ static const struct ulid *awaited(struct draft *r, const struct submit_batch *ba
     return NULL;
 }
 
-/* Later steps find those gone that a step removes. */
+/* Deletes the services that a step removes immediately, so that later steps do not see them. */
 static void finish_removals(struct dry_run *play, const struct command_row *step)
 {
     struct draft r = {.control = play->control, .turn = &play->turn};
@@ -244,7 +244,7 @@ static bool rehearse(struct draft *r, const struct batch_row *row)
     return k == row->batch.steps_n;
 }
 
-/* ---- recorded ---- */
+/* ---- submission ---- */
 
 static void record(struct draft *r, const struct batch_row *row)
 {
@@ -269,14 +269,14 @@ static void take(struct draft *r, const struct submit_batch *batch)
     bool known = true;
 
     row.batch.id = r->id;
-    if (!vet(r, &row.batch)) { /* not recorded: an earlier version could not read that */
+    if (!vet(r, &row.batch)) { /* Not recorded: older versions could not read the command row. */
         turn_fail(r->turn, r->in, FAIL_CODE_REJECTED, "%s", buf_cstr(&r->text));
         return;
     }
     bind_names(r, &row.batch);
     const struct ulid *other = awaited(r, batch, &known);
 
-    /* What is yet to come may bring about what the steps need. */
+    /* Skip the dry run while a dependency is pending, because it may create what the steps need. */
     if (batch->on_failure == ON_FAILURE_UNDO && !other && !rehearse(r, &row)) {
         draft_reject(r, (struct bytes){0});
         return;
@@ -306,7 +306,7 @@ void batch_submit(struct control *c, struct turn *t, const struct incoming *in)
         draft_arg(&r, "name", batch.name);
     draft_arg(&r, "on_failure", bytes_str(on_failure_name(batch.on_failure)));
     if (!draft_is_open(&r))
-        ; /* and it was answered */
+        ; /* The response has been sent. */
     else if (!quorum_lives(quorum_of(&c->context.catalog)))
         turn_fail(t, in, FAIL_CODE_NO_MAJORITY, "%s",
                   quorum_say(&mem, &c->context.catalog,

@@ -11,25 +11,25 @@
 #include "core/control/commands/command.h"
 #include "core/wire/gen/batch.h"
 
-#define BATCHES_MAX        32u    /* that are not over */
-#define BATCH_BYTES_MAX    98304u /* of one, encoded */
+#define BATCHES_MAX        32u    /* Unfinished batches. */
+#define BATCH_BYTES_MAX    98304u /* Encoded size of one batch. */
 #define BATCH_DEADLINE     (1 * KITH_HOUR)
 #define BATCH_DEADLINE_MAX (7 * 24 * KITH_HOUR)
 
-/* Message submit_batch. */
+/* Handles a submit_batch request. */
 void batch_submit(struct control *c, struct turn *t, const struct incoming *in);
 
-/* One that is not over; in mem. False: there is none. */
+/* Decodes an unfinished batch into mem. Returns false if there is none with this id. */
 bool batch_read(const struct state *state, const struct ulid *id, struct batch_row *ret,
                 struct arena *mem);
-/* The step of this name; steps_n: there is none. */
+/* Returns the index of the step with this name, or steps_n if there is none. */
 uint32_t batch_find(const struct submit_batch *batch, struct bytes name);
-/* For people: its name, or its number and what it does. In mem. */
+/* Describes step k for messages: its name or number, and its action. Allocated in mem. */
 const char *batch_step_name(const struct submit_batch *batch, uint32_t k, struct arena *mem);
 /* The service that a step is bound to when the batch is submitted. NULL: its name is looked up when the step runs. */
 const struct service *batch_service(const struct catalog *c, const struct submit_batch *batch,
                                     uint32_t k);
-/* When it has to be done, by the wall clock. */
+/* Returns the wall-clock deadline of step k. */
 int64_t batch_deadline_ms(const struct batch_row *row, uint32_t k);
 
 #endif

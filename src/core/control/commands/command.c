@@ -20,11 +20,11 @@
 #include "core/wire/image_reference.h"
 
 #define HALT_KEY     "halt"
-#define WARNINGS_MAX 4u /* in the answer to an apply: `kith refs` has all */
+#define WARNINGS_MAX 4u /* Per response to an apply; `kith refs` lists all. */
 
 /* -- apply -- */
 
-/* A file that is applied again leaves alone what was decided by the service's work. */
+/* Returns the count to apply. An autoscaled service keeps its current count, clamped to the new bounds. */
 static uint32_t count_of(const struct service *s, const struct service_spec *spec)
 {
     uint32_t is = s->counted ? s->count.count : spec->count;
@@ -51,8 +51,8 @@ static void change_spec(struct draft *r, const struct service *s, const struct s
     row.name = spec->name;
     if (!same)
         revise(r, s, spec, spec_id);
-    else if (!ulid_equal(&applied,
-                         &row.spec)) /* it runs since the one that was applied after it is bad */
+    else if (!ulid_equal(&applied, &row.spec))
+        /* The running version is the result of an automatic rollback. */
         draft_put_service(r, &id, &row);
 }
 
@@ -70,7 +70,7 @@ static void apply_all(struct draft *r, const struct apply *request)
     }
 }
 
-/* False: one of the names cannot be had here, which r->text says. */
+/* Returns false, with the reason in r->text, if one of the service names is unavailable. */
 static bool may_have_names(struct draft *r, const struct apply *request)
 {
     for (uint32_t k = 0; k < request->specs_n; k++) {
@@ -81,7 +81,7 @@ static bool may_have_names(struct draft *r, const struct apply *request)
     return true;
 }
 
-/* True: there was something to say. */
+/* Warns about a reference to a renamed or missing service. Returns true if it added a warning. */
 static bool warn_of(struct draft *r, const struct service_spec *spec, const struct reference *ref)
 {
     const struct catalog *c = &r->control->context.catalog;
@@ -106,7 +106,7 @@ static bool warn_of(struct draft *r, const struct service_spec *spec, const stru
     return true;
 }
 
-/* True: there was something to say. */
+/* Warns about a dependency that is ignored. Returns true if it added a warning. */
 static bool warn_of_held(struct draft *r, const struct service *s, struct edge_view e)
 {
     if (!e.held)
@@ -152,7 +152,7 @@ static void carry_out_apply(struct draft *r, const struct apply *request)
         if (why.service.len)
             buf_printf(&r->text, BYTES_FMT ": ", BYTES_ARG(why.service));
         buf_append(&r->text, why.text.data, why.text.len);
-        r->services_n = 0; /* those it would have made are not there */
+        r->services_n = 0; /* The new services were not created. */
         draft_reject(r, why.service);
     }
     deploy_deinit(&d);
@@ -216,7 +216,7 @@ void command_apply(struct control *c, struct turn *t, const struct incoming *in)
 
 /* -- change -- */
 
-/* NULL: its count is what it was told to be. */
+/* Returns the service's autoscaling settings, or NULL if its count is fixed. */
 static const struct scale_spec *scaled_by(const struct draft *r, const struct service *s)
 {
     const struct service_spec *spec = service_spec(&r->control->context.catalog, s);
@@ -382,7 +382,7 @@ static void stop_all(struct draft *r, const struct change *request)
     }
 }
 
-/* False: it is about one service. */
+/* Returns false, without executing the request, if change_service() is responsible for it. */
 static bool carry_out_other(struct draft *r, const struct change *request)
 {
     switch (request->kind) {
@@ -466,7 +466,7 @@ static void note_args(struct draft *r, const struct change *request)
         draft_arg(r, "why", request->why);
 }
 
-/* What it is recorded as: members of earlier versions have to be able to read that. */
+/* Returns the kind to record, which members that run older versions must be able to read. */
 static enum command_kind recorded_kind(enum command_kind kind, uint32_t feature)
 {
     bool is_apply = kind == COMMAND_KIND_RESIZE || kind == COMMAND_KIND_MIGRATE ||

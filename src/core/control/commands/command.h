@@ -16,24 +16,25 @@
 #include "core/state/turn.h"
 #include "core/wire/gen/client.h"
 
-#define COMMAND_KEEP_MS (INT64_C(30) * 24 * 3600 * 1000) /* then the rows expire */
+#define COMMAND_KEEP_MS (INT64_C(30) * 24 * 3600 * 1000) /* Lifetime of a command's rows. */
 
 struct control;
 
-/* What is recorded with a command beside what it asks for; a zeroed one is valid. */
+/* Metadata that is recorded with a command in addition to its request. A zeroed struct is valid. */
 struct command_terms {
-    struct ulid cause; /* zero: as its request says */
+    struct ulid cause; /* If zero, the request's cause is used. */
     const struct ulid *depends;
     uint32_t depends_n;
-    struct bytes step;         /* its name in a batch */
-    enum command_state passed; /* it is not carried out, and ends in this state; proposed: it is */
-    struct bytes why;          /* then */
+    struct bytes step; /* The command's name within a batch. */
+    /* PROPOSED: execute the command. Otherwise skip it, and record this final state. */
+    enum command_state passed;
+    struct bytes why; /* The reason for skipping it. */
 };
 
-/* Messages apply and change. */
+/* Handle apply and change requests. */
 void command_apply(struct control *c, struct turn *t, const struct incoming *in);
 void command_change(struct control *c, struct turn *t, const struct incoming *in);
-/* The same, decoded. */
+/* As above, for requests that are already decoded. */
 void command_take_apply(struct control *c, struct turn *t, const struct incoming *in,
                         const struct apply *request, const struct command_terms *terms);
 void command_take_change(struct control *c, struct turn *t, const struct incoming *in,

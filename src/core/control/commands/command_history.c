@@ -9,9 +9,9 @@
 #include <string.h>
 
 #define COMMANDS_LIMIT 50u
-#define EVENT_KEY_LEN  36 /* node, command, number */
+#define EVENT_KEY_LEN  36 /* Node id, command id, event number. */
 
-/* One history entry of the command. False: the row is not one of it. */
+/* Decodes one history entry. Returns false if the row is invalid or belongs to another command. */
 static bool read_step(const struct context *c, const struct row *row, const struct ulid *command,
                       struct command_step *ret, struct arena *mem)
 {
@@ -34,7 +34,7 @@ static bool read_step(const struct context *c, const struct row *row, const stru
     return true;
 }
 
-/* By time; what one node wrote stays in its order. */
+/* Stable insertion sort by time. */
 static void insert_step(struct command_step *steps, uint32_t n, const struct command_step *step)
 {
     uint32_t k = n;
@@ -126,7 +126,7 @@ struct bytes command_last_word(const struct command_info *info)
 
 /* ---- the steps of a batch ---- */
 
-/* One that has not begun is known by its batch only. */
+/* A step that has not started has no command row, so it is described from the batch. */
 static void describe_waiting(const struct submit_batch *batch, uint32_t k, struct command_part *ret,
                              struct arena *mem)
 {
@@ -151,7 +151,7 @@ static void describe_begun(const struct command_info *step, struct command_part 
 
     ret->state = step->state == COMMAND_STATE_ACCEPTED ? COMMAND_STATE_RUNNING : step->state;
     for (uint32_t k = 0; k < step->history_n && step->state == COMMAND_STATE_DONE; k++) {
-        if (step->history[k].state == COMMAND_STATE_ACCEPTED) /* that says what was done */
+        if (step->history[k].state == COMMAND_STATE_ACCEPTED) /* This entry describes the change. */
             why = step->history[k].why;
     }
     ret->why = arena_bytes(mem, why);
@@ -187,9 +187,9 @@ static void read_steps(const struct context *c, const struct state *state,
     arena_deinit(&scratch);
 }
 
-/* ---- asked for ---- */
+/* ---- requests ---- */
 
-/* The newest first: ids begin with the time, so they are at the end of the table. */
+/* Reads the newest commands, newest first. Ids begin with a timestamp, so these are at the end of the table. */
 static void read_newest(const struct context *c, const struct state *state, uint32_t limit,
                         struct commands *answer, struct arena *mem)
 {

@@ -6,12 +6,13 @@
  */
 #include "core/control/common/context.h"
 
-/* A command's row, or that with its history; in mem. False: it is not known here. */
+/* command_read() decodes a command's row, and command_read_info() adds its history. Both allocate in mem, and return
+ * false if this host does not know the command. */
 bool command_read(const struct state *state, const struct ulid *id, struct command_row *ret,
                   struct arena *mem);
 bool command_look(const struct context *c, const struct state *state, const struct ulid *id,
                   struct command_info *ret, struct arena *mem);
-/* What was said with the state that it is in. */
+/* Returns the reason that was recorded with the command's current state. */
 struct bytes command_last_word(const struct command_info *info);
 
 void answer_commands(struct context *c, struct turn *t, const struct incoming *in);

@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-#define STAMP_KEEP (10 * KITH_MIN) /* by then everybody who lives has the row */
+#define STAMP_KEEP (10 * KITH_MIN) /* By then every live host has received the row. */
 
 struct decision_row decision_read(const struct state *state, struct arena *mem)
 {
@@ -47,7 +47,7 @@ bool decision_is_unseen(const struct decision_row *d, const struct turn *t)
     return false;
 }
 
-/* The oldest go where there is no room. */
+/* Keeps the recent service timestamps of `last` and adds the new ones. Drops the oldest if the list is full. */
 static void carry_stamps(struct decision_row *next, const struct decision_row *last,
                          const struct turn *t, struct arena *mem)
 {
@@ -71,7 +71,7 @@ static void carry_stamps(struct decision_row *next, const struct decision_row *l
     next->stamps = n ? all + n - next->stamps_n : NULL;
 }
 
-/* Batches that are over stay as long as there is room: an executor may still hold the row of one. */
+/* Finished batches stay listed until the list is full, because an executor may still have their batch row. */
 static void carry_progress(struct decision_row *next, const struct decision_row *last,
                            const struct batch_progress *progress, struct arena *mem)
 {
@@ -120,8 +120,8 @@ void decision_take(const struct context *c, struct turn *t)
 {
     struct arena mem = {0};
     struct decision_row d = decision_read(t->state, &mem);
-    bool own =
-        ulid_equal(&d.node, &c->self); /* then they are pushed, for whoever misses this row */
+    /* The deciding host also broadcasts the records, for hosts that miss the decision row. */
+    bool own = ulid_equal(&d.node, &c->self);
 
     for (uint32_t k = 0; k < d.records_n; k++)
         (void)(own ? state_enter(t->state, d.records[k]) : state_merge(t->state, d.records[k]));

@@ -15,24 +15,25 @@
 #include "core/wire/gen/batch.h"
 
 #define DECISION_KEY       "batches"
-#define DECISION_BYTES_MAX DECISION_ROW_RECORDS_MAX /* of its records together */
+#define DECISION_BYTES_MAX DECISION_ROW_RECORDS_MAX /* Total size of a decision's records. */
 
 struct key_store;
 
-/* An empty one where there is none. In mem. */
+/* Decodes the current decision into mem. Returns a zeroed struct if there is none. */
 struct decision_row decision_read(const struct state *state, struct arena *mem);
-/* NULL: nothing was decided about it. */
+/* Returns NULL if the decision has no progress for this batch. */
 const struct batch_progress *decision_progress(const struct decision_row *d,
                                                const struct ulid *batch);
-/* This peer lacks rows that were decided lately, and would judge by what was there before. */
+/* Whether this host still lacks service rows from recent decisions, and would thus decide on stale state. */
 bool decision_is_unseen(const struct decision_row *d, const struct turn *t);
 
-/* Proposes what follows on `last`. `progress` may be NULL. Nothing is answered: the row tells. */
+/* Proposes the successor of `last`. `progress` may be NULL. There is no response: success shows as a new decision
+ * row. */
 void decision_propose(struct key_store *store, struct context *c, struct turn *t,
                       const struct decision_row *last, const struct batch_progress *progress,
                       const struct bytes *records, uint32_t records_n);
 
-/* The row has come. */
+/* Merges the records of a decision row that has just arrived. */
 void decision_take(const struct context *c, struct turn *t);
 
 #endif

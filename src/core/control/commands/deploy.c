@@ -52,7 +52,7 @@ static struct bytes project_of(const struct service_spec *spec)
     return (struct bytes){0};
 }
 
-/* `is` is the specification of the service that has this full name now. */
+/* `current` is the specification of the service that has this full name now. */
 static bool may_replace(const struct preparation *p, const struct service_spec *spec,
                         const struct service_spec *is)
 {
@@ -215,7 +215,7 @@ static bool is_listed(const struct apply *request, struct bytes name, struct are
     return false;
 }
 
-/* The stack's services that are not being removed, but for those that `request` (may be NULL) lists. */
+/* Returns the stack's services that are not being removed, except those that `request` (may be NULL) lists. */
 static struct stack_names members_of(const struct context *c, const struct turn *t,
                                      struct bytes stack, const struct apply *request,
                                      struct arena *mem)
@@ -233,7 +233,7 @@ static struct stack_names members_of(const struct context *c, const struct turn 
     return ret;
 }
 
-/* False: a service of the caller's in another stack, or in none, has one of them under `needs`. */
+/* Returns false if a service of the caller outside this stack has one of `names` under `needs`. */
 static bool may_remove(const struct catalog *c, const struct authority_subject *who,
                        struct bytes stack, struct stack_names names, struct arena *mem,
                        struct buf *why)
@@ -421,7 +421,7 @@ static void remove_services(struct draft *r, struct stack_names names)
     }
 }
 
-/* The number of a slot as a data row has it; UINT32_MAX: it is none below `count`. */
+/* Parses the slot of a data row. Returns UINT32_MAX unless it is a number below `count`. */
 static uint32_t slot_below(struct bytes text, uint32_t count)
 {
     uint64_t number;
@@ -448,7 +448,7 @@ static void return_to_data(struct draft *r, const struct ulid *id, const struct 
         struct placement_row *slot = &slots[slot_below(data.slot, spec->count)];
 
         memcpy(lineage.b, row.key.data + sizeof(lineage.b), sizeof(lineage.b));
-        if (ulid_compare(&lineage, &slot->data) > 0) { /* of several, those that began last */
+        if (ulid_compare(&lineage, &slot->data) > 0) { /* The newest lineage wins. */
             *slot = (struct placement_row){.cause = r->id, .data = lineage};
             memcpy(slot->data_node.b, row.key.data, sizeof(slot->data_node.b));
         }
@@ -492,7 +492,7 @@ void deploy_finish(struct draft *r, const struct deploy *d)
 
 /* ---- down ---- */
 
-/* Counts the data directories of the stack's slots, and drops them if asked to. */
+/* Counts the data directories of the stack's slots, and drops them if `drop` is set. */
 static uint32_t slot_data(struct draft *r, const struct ulid *stack_id, bool drop)
 {
     struct buf names = {0};
@@ -539,8 +539,8 @@ static bool has_volumes(const struct catalog *c, struct bytes stack)
     return false;
 }
 
-/* The stack's row stays while services are stopping or data remain. `kith down` asks again when the services are
- * gone. */
+/* The stack's row stays while services are stopping or data remain. `kith down` repeats the request when the
+ * services are gone. */
 static void take_down(struct draft *r, const struct stack_row *stack, bool volumes)
 {
     struct context *c = &r->control->context;
@@ -590,7 +590,7 @@ void deploy_remove(struct control *c, struct turn *t, const struct incoming *in)
     if (request.volumes)
         draft_arg(&r, "volumes", bytes_str("true"));
     if (!draft_is_open(&r))
-        ; /* it has been answered */
+        ; /* The response has been sent. */
     else if (stack_row_get(t->state, STACK_ITSELF, request.stack, &stack, &r.mem))
         take_down(&r, &stack, request.volumes);
     else

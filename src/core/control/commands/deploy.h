@@ -1,11 +1,11 @@
 #ifndef KITH_CONTROL_DEPLOY_H
 #define KITH_CONTROL_DEPLOY_H
 /*
- * What an apply does about stacks. A deploy is an apply with a deployment, so it is one command that takes effect
+ * The handling of stacks in an apply. A deploy is an apply with a deployment, so it is one command that takes effect
  * entirely or not at all. Service files with `stack:` take the same path without a deployment.
  *
- * deploy_prepare() checks ownership and completes the specifications, without writing anything. The plan of
- * `kith deploy` stops there.
+ * deploy_prepare() checks ownership and completes the specifications, without writing anything. The plan of `kith
+ * deploy` stops there.
  */
 #include "core/control/commands/draft.h"
 #include "core/control/commands/validate.h"
@@ -14,27 +14,31 @@
 
 struct deploy {
     struct apply request;     /* with the stacks' ids, data names and sealed bundles filled in */
-    struct stack_row *stacks; /* as they are to be written; that of the deployment first */
+    struct stack_row *stacks; /* The rows to write; the deployment's stack is first. */
     uint32_t stacks_n;
-    struct stack_key key;       /* for the bundles of the deployment; without a name: not needed */
-    struct stack_names orphans; /* full names */
+    /* Seals the deployment's bundles. Its name is empty if no key is needed. */
+    struct stack_key key;
+    struct stack_names orphans; /* Full names of the stack's services that the deployment omits. */
 };
 
-/* `ids` as for validate_apply(), which this calls. The result lies in mem. False: *err says why it is refused. */
+/* Calls validate_apply(), with the same `ids`. The result is allocated in mem. Returns false, with the reason in
+ * *err, if the request is refused. */
 bool deploy_prepare(struct deploy *ret, const struct context *c, struct turn *t,
                     const struct authority_subject *who, const struct apply *request,
                     const struct ulid *ids, struct arena *mem, struct validate_error *err);
 void deploy_deinit(struct deploy *d);
 
-/* Before the services are written: the stacks, their keys and what they own. False: nothing was written. */
+/* Writes the stacks, their keys and their ownership rows. Call it before writing the services. Returns false if
+ * nothing was written. */
 bool deploy_write_stacks(struct draft *r, struct deploy *d, struct validate_error *err);
-/* Afterwards: binds new slots to data that remain, starts what is stopped or has exited, and removes orphans. */
+/* Call after writing the services. Binds new slots to retained data, starts stopped or exited services, and removes
+ * orphans. */
 void deploy_finish(struct draft *r, const struct deploy *d);
 
 /* Whether a deploy starts this unchanged service again. */
 bool deploy_revives(const struct service *s);
 
-/* Message remove_stack. */
+/* Handles a remove_stack request. */
 void deploy_remove(struct control *c, struct turn *t, const struct incoming *in);
 
 #endif

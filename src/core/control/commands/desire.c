@@ -36,7 +36,8 @@ void desire_create(struct draft *r, const struct service_spec *spec, const struc
     struct service_row row = {.name = spec->name, .spec = *spec_id, .desired = desired};
     struct service_spec own = *spec;
 
-    if (!own.stack.name.len) /* nobody begins with another one's data; deploy.c names a stack's */
+    /* Never adopt another service's data. deploy.c names the directory for stacks. */
+    if (!own.stack.name.len)
         own.folder = (struct bytes){0};
     draft_put_spec(r, id, spec_id, &own);
     draft_put_count(r, id, spec->count, spec->every_host);
@@ -45,9 +46,9 @@ void desire_create(struct draft *r, const struct service_spec *spec, const struc
     draft_say(r, "created", spec->name);
 }
 
-/* ---- ending ---- */
+/* ---- stop and remove ---- */
 
-/* Returns how many folders. */
+/* Returns the number of data directories dropped. */
 static uint32_t purge(struct draft *r, struct bytes name)
 {
     uint32_t folders = stay_drop_all(r, name);
@@ -59,8 +60,8 @@ static uint32_t purge(struct draft *r, struct bytes name)
     return folders;
 }
 
-/* One that was created by the same name during a cut, and lost; NULL: none. Not one that was renamed to it: that has
- * a past of its own. */
+/* Returns a service that was created with the same name during a partition and lost the name, or NULL. Services that
+ * were renamed to this name are excluded, because they have their own history. */
 static const struct service *twin_of(const struct catalog *c, struct bytes name)
 {
     const struct mention *m = mentions_first(c, name);
@@ -71,7 +72,7 @@ static const struct service *twin_of(const struct catalog *c, struct bytes name)
     return m ? m->service : NULL;
 }
 
-/* They would come to life once the name is free. */
+/* The duplicates would become active once the name is free. */
 static void remove_twins(struct draft *r, struct bytes name)
 {
     const struct catalog *c = &r->control->context.catalog;
@@ -84,7 +85,8 @@ static void remove_twins(struct draft *r, struct bytes name)
     }
 }
 
-/* Once it is gone nothing leads from its last name to them. */
+/* Tells the user where a renamed service's data stays. After the removal, the data cannot be found by the service's
+ * last name. */
 static void say_folder(struct draft *r, const struct ulid *id, struct bytes name)
 {
     const struct catalog *c = &r->control->context.catalog;
@@ -165,7 +167,7 @@ bool desire_end(struct draft *r, const struct service *s, const struct change *r
     return true;
 }
 
-/* A service that was created twice, a name without a service, rows that this version cannot read. */
+/* Deletes a duplicate service, a name without a service, or rows that this version cannot read. */
 static bool force_remains(struct draft *r, struct bytes word)
 {
     struct context *c = &r->control->context;

@@ -10,17 +10,20 @@
  */
 #include "core/control/commands/draft.h"
 
-/* A restart stamp that is later than the service's, and the same wherever the command arrives. */
+/* Returns a restart stamp that is later than the service's. It derives from the command id, so every host computes
+ * the same value. */
 uint64_t desire_stamp(const struct draft *r, const struct service *s);
 void desire_set(struct draft *r, const struct ulid *id, enum desired desired);
 void desire_create(struct draft *r, const struct service_spec *spec, const struct ulid *id,
                    const struct ulid *spec_id, enum desired desired);
 
-/* As with `force`, and whatever needs it. */
+/* Deletes the service's rows as `force` does, even if other services need it. */
 void desire_remove_now(struct draft *r, const struct service *s);
-/* Stops or removes a service, and with cascade those that need it. False: they are in the way, which r->text says. */
+/* Stops or removes a service, and with `cascade` its dependents. Returns false, with the reason in r->text, if
+ * dependents prevent that. */
 bool desire_end(struct draft *r, const struct service *s, const struct change *request);
-/* What `force` and `purge` remove of a name or id that is no service in working order. False: there is nothing. */
+/* Applies `force` and `purge` to a name or id that has no valid service. Returns false if there is nothing to
+ * remove. */
 bool desire_end_remains(struct draft *r, const struct change *request);
 
 #endif

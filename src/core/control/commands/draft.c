@@ -13,13 +13,13 @@
 #include <string.h>
 
 #define KNOWN      "host/known"
-#define NAME_WAITS (60 * KITH_SEC) /* a name's service may be on its way */
+#define NAME_WAITS (60 * KITH_SEC) /* How long a service row may lag behind its name row. */
 
 struct ulid draft_derive(const struct ulid *command, enum derived what, uint32_t index)
 {
     uint8_t seed[6] = {(uint8_t)what,         (uint8_t)(index >> 24), (uint8_t)(index >> 16),
                        (uint8_t)(index >> 8), (uint8_t)index,         0};
-    struct ulid ret = *command; /* keeps the time, which orders it */
+    struct ulid ret = *command; /* Keeps the timestamp, for ordering. */
     uint64_t low = hash64_pair(ulid_bytes(command), bytes_of(seed, sizeof(seed)));
 
     seed[5] = 1;
@@ -38,7 +38,7 @@ void draft_begin(struct draft *r, struct control *c, struct turn *t, const struc
     *r = (struct draft){.control = c, .turn = t, .in = in, .id = *id, .kind = kind, .ack = *ack};
     if (ulid_is_zero(id))
         r->id = turn_ulid(t);
-    if (in->envelope) /* what Kith does by itself came in no frame */
+    if (in->envelope) /* Internal commands have no envelope. */
         r->trace = in->envelope->trace;
     r->services = arena_array(&r->mem, max, sizeof(*r->services));
 }
@@ -53,7 +53,7 @@ void draft_deinit(struct draft *r)
 void draft_arg(struct draft *r, const char *name, struct bytes value)
 {
     if (r->args_n == COMMAND_ROW_ARGS_MAX_ITEMS)
-        return; /* shown to people only: 64 of them are enough */
+        return; /* Arguments are only displayed, so 64 are enough. */
     r->args[r->args_n++] = (struct pair){.key = bytes_str(name), .value = value};
 }
 
@@ -67,7 +67,7 @@ void draft_say(struct draft *r, const char *what, struct bytes name)
     buf_printf(&r->text, "%s%s " BYTES_FMT, r->text.len ? ", " : "", what, BYTES_ARG(name));
 }
 
-/* What a later version has in the row that is there, and this one cannot read, stays. */
+/* Preserves fields of the existing row that only later versions of Kith know. Frees `value`. */
 static void put(struct draft *r, enum table_id table, struct bytes key, struct buf *value)
 {
     const struct row *held = state_get(r->turn->state, table, key);
@@ -112,7 +112,7 @@ void draft_put_spec(struct draft *r, const struct ulid *id, const struct ulid *s
     buf_deinit(&key);
 }
 
-/* Its service is gone, and the name was left: it would go on belonging to that one, whose ULID is lower. */
+/* Whether the name row outlived its service. Unless deleted, it would keep winning merges by its lower ULID. */
 static bool is_left_over(struct draft *r, struct bytes name)
 {
     const struct state *state = r->turn->state;
@@ -198,8 +198,8 @@ static struct bytes clipped(const struct buf *text)
     return wire_text_clip(buf_bytes(text), CHANGED_TEXT_MAX);
 }
 
-/* What others are to confirm: all that the command wrote. A command that is repeated, or changes nothing, writes
- * little, so the rows that it is about are included as they are. */
+/* Collects the rows that other hosts must confirm: all that the command wrote. A repeated or no-op command writes
+ * little, so the existing rows of its services are included too. */
 static void gather_rows(const struct draft *r, struct confirm_rows *rows)
 {
     const struct turn *t = r->turn;
@@ -292,7 +292,7 @@ void draft_accept(struct draft *r)
     write_command(r);
     draft_event(&r->control->context, r->turn, &r->id, 1, COMMAND_STATE_ACCEPTED,
                 buf_bytes(&r->text));
-    if (r->kind != COMMAND_KIND_BATCH) /* its executor says when it is over */
+    if (r->kind != COMMAND_KIND_BATCH) /* The executor reports when a batch ends. */
         watch_add(&r->control->watch, &watched);
     r->control->context.dirty = true;
     journal_add(r->turn->journal, r->turn->wall_us / KITH_MS, "command",
@@ -329,7 +329,7 @@ bool draft_verdict(const struct state *state, const struct ulid *id, struct aren
     return false;
 }
 
-/* True: a command of this id is here, and has been answered. */
+/* If a command with this id already exists, sends the response and returns true. */
 static bool answer_known(struct draft *r)
 {
     struct state *state = r->turn->state;
@@ -340,7 +340,7 @@ static bool answer_known(struct draft *r)
 
     if (!row)
         return false;
-    /* Its batch may still be on its way: the answer waits for one that surely comes, and comes later. */
+    /* The original command may not be on disk yet. Force a later write, and let the response wait for that. */
     state_put_local(state, bytes_str(KNOWN), ulid_bytes(&r->id));
     uint64_t stored = state_token(state);
 
@@ -360,7 +360,7 @@ static bool answer_known(struct draft *r)
     return true;
 }
 
-/* A peer that cannot write shared rows says so, and the client asks another. */
+/* A host that cannot write replicated rows fails the request, so that the client tries another host. */
 static bool can_write(struct context *c, struct turn *t, const struct incoming *in)
 {
     if (c->halting)

@@ -14,7 +14,7 @@
 #define NAME(service, mem)                                                                         \
     bytes_str(arena_printf(mem, REALM_DRILL_SERVICES BYTES_FMT, BYTES_ARG(service)))
 
-/* Names of the realm's services that take part. */
+/* Names of the realm's services that take part in the drill. */
 struct troupe {
     const struct bytes *names;
     uint32_t count;
@@ -26,9 +26,9 @@ static bool is_in(const struct troupe *of, struct bytes service)
     return patterns_match(of->names, of->count, service);
 }
 
-/* ---- what is started ---- */
+/* ---- the drill's services and keys ---- */
 
-/* It speaks of those that run beside. */
+/* Redirects references to participating services to their drill copies. */
 static struct bytes name_in_drill(const void *troupe, struct bytes name)
 {
     const struct troupe *of = troupe;
@@ -57,7 +57,7 @@ static struct service_spec write_spec(const struct troupe *of, const struct serv
     return spec;
 }
 
-/* In place of the realm's services, as they are to run there, jobs and those that are stopped left out. */
+/* Builds a drill copy of each service of the realm, except jobs and stopped services. */
 static void write_specs(struct control *c, struct turn *t, const struct realm *of,
                         struct apply *ret, struct arena *mem)
 {
@@ -107,9 +107,9 @@ static void copy_keys(struct context *c, struct turn *t, const struct realm *of,
     }
 }
 
-/* ---- asked for ---- */
+/* ---- requests ---- */
 
-/* A name that the drill is to have is taken; NULL: none is. */
+/* Returns an error message if a service name or key prefix that the drill needs is in use, or NULL. */
 static const char *taken(struct control *c, struct turn *t, const struct realm *of,
                          struct arena *mem)
 {
@@ -170,7 +170,7 @@ static void begin(struct control *c, struct turn *t, const struct incoming *in, 
     of->row.drill_until_ms = now_ms + request->drill_ms;
     of->row.drill_took_ms = 0;
     of->row.drill_behind_ms = of->row.equal ? 0 : (uint64_t)(now_ms - of->row.since_ms);
-    (void)realms_put(&c->context, t, of); /* from now on these names are the drill's */
+    (void)realms_put(&c->context, t, of); /* Reserves the names for the drill. */
     copy_keys(&c->context, t, of, mem);
     apply_encode(&payload, &all);
     apply.payload = buf_bytes(&payload);
@@ -178,12 +178,12 @@ static void begin(struct control *c, struct turn *t, const struct incoming *in, 
     buf_deinit(&payload);
     if (catalog_find(&c->context.catalog, all.specs[0].name))
         return;
-    drills_drop_keys(&c->context, t, of); /* it was refused */
+    drills_drop_keys(&c->context, t, of); /* The apply was refused. */
     of->row.drill_ms = of->row.drill_until_ms = 0;
     (void)realms_put(&c->context, t, of);
 }
 
-/* One that goes on ends sooner, or later. */
+/* Shortens or extends a running drill. */
 static void prolong(struct control *c, struct turn *t, const struct incoming *in, struct realm *of,
                     const struct take_realm *request, struct arena *mem)
 {

@@ -11,7 +11,7 @@
  */
 #include "core/control/commands/command.h"
 
-/* Message take_realm; false: it is no drill. */
+/* Handles a take_realm request. Returns false, without responding, unless it requests a drill of a known realm. */
 bool drill_take(struct control *c, struct turn *t, const struct incoming *in);
 
 #endif

@@ -11,7 +11,7 @@
 #include "core/state/merge.h"
 #include "core/wire/frame.h"
 
-/* ---- the copy ---- */
+/* ---- copying the state ---- */
 
 static void copy_table(struct dry_run *r, enum table_id table)
 {
@@ -21,7 +21,7 @@ static void copy_table(struct dry_run *r, enum table_id table)
         (void)state_load(r->turn.state, row.record);
 }
 
-/* With what was deleted: a row that is written again has to win over that. */
+/* Includes tombstones, because a rewritten row must get a higher version than its tombstone. */
 static void copy_held(struct dry_run *r, enum table_id table, const char *prefix)
 {
     const struct row *row = state_first_held(r->real_state, table, bytes_str(prefix));
@@ -80,7 +80,7 @@ void dry_run_deinit(struct dry_run *r)
     arena_deinit(&r->mem);
 }
 
-/* Unless the copy has something of that key already. */
+/* Does nothing if the copy already has a row or tombstone with that key. */
 static void copy_row(struct dry_run *r, struct content *content)
 {
     struct row row;
@@ -92,7 +92,7 @@ static void copy_row(struct dry_run *r, struct content *content)
                 state_get(r->turn.state, row.table, row.key), r->turn.now_us);
 }
 
-/* `host`: only the slots that are there, and no instances; NULL: all. */
+/* Copies a service's placements and instances. With `host`, copies only the placements on that host. */
 static void copy_slots(struct dry_run *r, const struct service *real, const struct ulid *host)
 {
     struct placement *p;
@@ -109,7 +109,7 @@ static void copy_slots(struct dry_run *r, const struct service *real, const stru
         copy_row(r, i->content);
 }
 
-/* Returns how many steps it has. */
+/* Copies a command's row and its services' slots. Returns its number of steps. */
 static uint32_t copy_command(struct dry_run *r, const struct ulid *id)
 {
     const struct row *row = state_get(r->real_state, TABLE_ID_COMMAND, ulid_bytes(id));
@@ -144,7 +144,7 @@ static void copy_for_change(struct dry_run *r, const struct change *change)
 
 /* ---- commands ---- */
 
-/* What the command was answered. */
+/* Consumes the response to the last command. Returns true if the command was accepted. */
 static bool take_answer(struct dry_run *r, struct bytes *ret_text)
 {
     const struct effect *e = r->out.count ? &r->out.items[r->out.count - 1] : NULL;
@@ -188,7 +188,7 @@ static void submit(struct dry_run *r, const struct batch_row *batch, const struc
     }
 }
 
-/* Its local names become the ids of these steps. */
+/* Converts the step names under `after` to command ids. */
 static struct command_terms terms_of(struct dry_run *r, const struct batch_row *batch, uint32_t k)
 {
     const struct batch_step *step = &batch->batch.steps[k];
@@ -203,7 +203,7 @@ static struct command_terms terms_of(struct dry_run *r, const struct batch_row *
     return ret;
 }
 
-/* It speaks of its service by the name that this has now; of one that is gone, by the name that was written. */
+/* Returns the step with the current name of its service. If the service is gone, the submitted name stays. */
 static struct batch_step bound(struct dry_run *r, const struct batch_step *step)
 {
     const struct service *s = catalog_get(&r->control->context.catalog, &step->service);
@@ -219,7 +219,7 @@ static struct batch_step bound(struct dry_run *r, const struct batch_step *step)
     return ret;
 }
 
-/* Why it is not as the step expects; empty: it is. */
+/* Returns an error message if the service does not have the expected version; otherwise an empty string. */
 static struct bytes unexpected(struct dry_run *r, const struct batch_step *step)
 {
     struct bytes name = step->change ? step->change->service : step->specs[0].name;
@@ -265,7 +265,8 @@ bool dry_run_step(struct dry_run *r, const struct batch_row *batch, uint32_t k,
         if (take_answer(r, ret_text))
             return true;
     }
-    if (!state_get(r->turn.state, TABLE_ID_COMMAND, ulid_bytes(&id))) /* as for what is not found */
+    /* Failures such as "not found" write no command row. */
+    if (!state_get(r->turn.state, TABLE_ID_COMMAND, ulid_bytes(&id)))
         dry_run_pass(r, batch, k, COMMAND_STATE_REJECTED, *ret_text);
     return false;
 }
@@ -292,7 +293,8 @@ uint32_t dry_run_records(struct dry_run *r, const struct bytes **ret, size_t *re
     for (size_t k = 0; k < count; k++) {
         struct row row;
 
-        /* The copy knows of no process here, and would take this host's dropped data for gone. */
+        /* Omit data rows: the copy knows no local processes, and would treat this host's dropped data as already
+         * deleted. */
         if (row_read(&row, all[k], &r->post.cluster, &scratch) || row.table == TABLE_ID_DATA)
             continue;
         kept[n++] = all[k];

@@ -14,7 +14,7 @@
 struct dry_run {
     const struct context *real;
     const struct state *real_state;
-    struct control *control; /* of the copy */
+    struct control *control; /* Operates on the copy. */
     struct turn turn;
     struct effects out;
     struct post post;
@@ -22,20 +22,20 @@ struct dry_run {
     struct arena mem;
 };
 
-/* It lasts no longer than the turn, and does not move. */
+/* The dry run must not outlive the turn, and the struct must not be moved. */
 void dry_run_init(struct dry_run *r, const struct context *real, const struct turn *t);
 void dry_run_deinit(struct dry_run *r);
 
-/* Carries out a step, or refuses it. *ret_text says what it did or why not; in r->mem. */
+/* Executes step k; returns false if it is refused. *ret_text is the outcome or the reason, allocated in r->mem. */
 bool dry_run_step(struct dry_run *r, const struct batch_row *batch, uint32_t k,
                   struct bytes *ret_text);
-/* Records that a step ends in this state without having been carried out. */
+/* Records that step k ends in `state` without being executed. */
 void dry_run_pass(struct dry_run *r, const struct batch_row *batch, uint32_t k,
                   enum command_state state, struct bytes why);
-/* Undoes the steps that were carried out; false: that is refused. *ret_text as above. */
+/* Undoes the executed steps; returns false if that is refused. *ret_text is as for dry_run_step(). */
 bool dry_run_undo(struct dry_run *r, const struct batch_row *batch, struct bytes *ret_text);
 
-/* The rows that were written until now, and how many bytes they have; in r->mem. Returns how many. */
+/* Returns the number of records written so far, with the list (in r->mem) and its total size. */
 uint32_t dry_run_records(struct dry_run *r, const struct bytes **ret, size_t *ret_bytes);
 
 #endif

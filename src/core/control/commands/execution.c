@@ -11,15 +11,17 @@
 
 #include <string.h>
 
-#define FULL_BYTES  65536u /* of records: further steps are left to the next decision */
-#define EVENT_ENDED 2u     /* after proposed and accepted */
+/* Once the records reach this size, further steps wait for the next decision. */
+#define FULL_BYTES  65536u
+#define EVENT_ENDED 2u /* Event number; 0 is proposed and 1 is accepted. */
 #define TOO_MUCH    "it makes more changes than a batch allows"
-#define LEFT_OUT    "left out: " /* begins the reason of a step that ends because of another one */
+/* Starts the reason of a step that ends because another step failed. */
+#define LEFT_OUT "left out: "
 
-/* A step that has to end before any other begins: it was found out in an attempt that was thrown away. */
+/* A failure found in a dry run that is then discarded. The second attempt records it before any other step starts. */
 struct setback {
     bool there;
-    uint32_t step; /* steps_n: the undo */
+    uint32_t step; /* steps_n stands for the undo. */
     enum command_state state;
     struct bytes why;
 };
@@ -31,8 +33,8 @@ struct execution {
     const struct submit_batch *batch;
     uint8_t states[SUBMIT_BATCH_STEPS_MAX_ITEMS];
     struct dry_run play;
-    bool plays; /* the rehearsal has begun: there is something to decide */
-    bool began; /* a step was carried out in it */
+    bool plays; /* The dry run is initialized, so there is something to decide. */
+    bool began; /* A step was executed in the dry run. */
     bool over;
     struct setback setback;
     struct arena *mem;
@@ -69,7 +71,7 @@ static bool is_late(const struct execution *x, uint32_t k)
     return x->turn->wall_us / KITH_MS >= batch_deadline_ms(x->row, k);
 }
 
-/* The first step that did not take effect; steps_n: none. */
+/* Returns the first step that ended without taking effect, or steps_n. */
 static uint32_t first_failure(const struct execution *x)
 {
     uint32_t k = 0;
@@ -84,9 +86,9 @@ static bool is_undone(const struct execution *x)
     return x->batch->on_failure == ON_FAILURE_UNDO && first_failure(x) < x->batch->steps_n;
 }
 
-/* ---- steps that run ---- */
+/* ---- running steps ---- */
 
-/* What a step applied to be run once is not done while it runs, as for those that need it. */
+/* A step that applies a run-once service is done only when that service has completed, as for its dependents. */
 static enum command_state state_of_work(const struct execution *x, const struct batch_step *step,
                                         struct bytes *why)
 {
@@ -137,7 +139,7 @@ static void follow(struct execution *x, uint32_t k)
     end(x, &id, x->states[k], why);
 }
 
-/* ---- steps that wait ---- */
+/* ---- waiting steps ---- */
 
 static enum command_state state_of_other(const struct execution *x, const struct ulid *id)
 {
@@ -151,11 +153,12 @@ static enum command_state state_of_other(const struct execution *x, const struct
         return COMMAND_STATE_PROPOSED;
     if (info.state != COMMAND_STATE_ACCEPTED || info.kind == COMMAND_KIND_BATCH)
         return info.state;
-    return watch_outcome(x->context, x->turn->state, id,
-                         &why); /* its peer may have given up on it */
+    /* The host that accepted the command may have stopped tracking it. */
+    return watch_outcome(x->context, x->turn->state, id, &why);
 }
 
-/* DONE: all that it depends on is. Else the state of one that is not, a failed one first, and its name. */
+/* Returns DONE if all dependencies of step k are done. Otherwise returns the state and name of one that is not,
+ * preferring a failed one. */
 static enum command_state dependencies(struct execution *x, uint32_t k, const char **ret_name)
 {
     const struct batch_step *step = &x->batch->steps[k];
@@ -180,7 +183,7 @@ static void set_back(struct execution *x, uint32_t k, enum command_state state, 
     x->setback = (struct setback){true, k, state, arena_bytes(x->mem, why)};
 }
 
-/* Where it is all or nothing, what began in the same decision had better not begin at all. */
+/* In an all-or-nothing batch, discards the steps started in this decision, so that they need no undo. */
 static void note_failure(struct execution *x, uint32_t k, enum command_state state,
                          struct bytes why)
 {
@@ -229,9 +232,9 @@ static void consider(struct execution *x, uint32_t k)
         carry_out(x, k);
 }
 
-/* ---- the end ---- */
+/* ---- finishing the batch ---- */
 
-/* Appends why the batch failed: by the first step that did so for a reason of its own. Returns that one's state. */
+/* Appends the reason of the first step that failed on its own account, and returns that step's state. */
 static enum command_state say_failure(struct execution *x, struct buf *text)
 {
     for (uint32_t k = first_failure(x); k < x->batch->steps_n; k++) {
@@ -288,7 +291,7 @@ static void finish(struct execution *x, const struct setback *known)
     uint32_t begun = count_begun(x);
     struct buf text = {0};
 
-    /* A higher major, so that it also wins over the same batch taken later by a peer that was cut off. */
+    /* A higher major, so that the deletion also wins if a partitioned host accepts the same batch later. */
     (void)state_delete(play(x)->turn.state, TABLE_ID_BATCH, ulid_bytes(&x->batch->id),
                        /* major= */ 1);
     if (first_failure(x) == x->batch->steps_n) {
@@ -312,7 +315,8 @@ static void finish(struct execution *x, const struct setback *known)
 
 /* ---- one decision ---- */
 
-/* An undo goes by the rows of the steps, which may be on their way to an executor that has just taken over. */
+/* An undo needs the steps' command rows, which a new executor may not have received yet. Waits for a missing row
+ * until one minute after the step's deadline. */
 static bool has_all_rows(const struct execution *x)
 {
     for (uint32_t k = 0; k < x->batch->steps_n; k++) {

@@ -18,7 +18,7 @@
 
 struct control;
 
-/* Proposes the decision that follows on `last`. False: there is nothing to decide about this batch now. */
+/* Proposes the successor of `last`. Returns false if there is nothing to decide about this batch now. */
 bool execution_propose(struct control *c, struct turn *t, const struct decision_row *last,
                        const struct ulid *batch);
 

@@ -7,14 +7,14 @@
 
 #include <string.h>
 
-#define HOLD_MAX (10 * KITH_SEC) /* however many members come one after the other */
+#define HOLD_MAX (10 * KITH_SEC) /* Limits the pause when members keep joining. */
 
 void executor_row(struct control *c, struct turn *t, const struct row *row)
 {
     struct executor *e = &c->executor;
 
-    /* A batch that comes while a proposal is under way waits for that. A moment passes in any case: the catalog has
-     * yet to hear of the records. */
+    /* A batch that arrives during a proposal waits for its result. The check is always deferred to a later turn,
+     * because the catalog has not seen the new records yet. */
     if (row->table == TABLE_ID_DECISION || e->idle)
         e->at_us = t->now_us + 1;
     if (row->table == TABLE_ID_DECISION)
@@ -30,7 +30,7 @@ static bool is_executor(const struct context *c)
     return control_keys_keeper(c, &keeper) && ulid_equal(&keeper, &c->self);
 }
 
-/* The open batches in order of id, as many as may be open. Returns how many. */
+/* Lists up to BATCHES_MAX unfinished batches in order of id. Returns their number. */
 static uint32_t list_open(const struct state *state, const struct decision_row *last,
                           struct ulid ret[BATCHES_MAX])
 {
@@ -46,7 +46,7 @@ static uint32_t list_open(const struct state *state, const struct decision_row *
     return n;
 }
 
-/* True: something was proposed. */
+/* Returns true if a decision was proposed. */
 static bool propose(struct control *c, struct turn *t, const struct decision_row *last,
                     const struct ulid *open, uint32_t n)
 {
@@ -97,7 +97,7 @@ kith_time executor_settle(struct control *c, struct turn *t)
     else if (!is_executor(&c->context))
         e->at_us = t->now_us + 5 * EXECUTOR_LOOK;
     else if (may_decide(c, t, &last) && propose(c, t, &last, open, n))
-        e->at_us = t->now_us + PROPOSER_TIME; /* or when the row comes */
+        e->at_us = t->now_us + PROPOSER_TIME; /* Earlier if the decision row arrives. */
     else
         e->at_us = t->now_us + EXECUTOR_LOOK;
     arena_deinit(&mem);

@@ -12,20 +12,20 @@
 #include "core/state/state.h"
 #include "core/state/turn.h"
 
-#define EXECUTOR_LOOK (200 * KITH_MS)  /* how often steps that wait or run are looked at */
-#define EXECUTOR_HOLD (1500 * KITH_MS) /* after a member has come */
+#define EXECUTOR_LOOK (200 * KITH_MS)  /* How often waiting and running steps are checked. */
+#define EXECUTOR_HOLD (1500 * KITH_MS) /* Pause after a member joins. */
 
 struct control;
 
-struct executor {     /* a zeroed one is valid */
+struct executor {     /* A zeroed struct is valid. */
     bool idle;        /* no batch is open, and the last decision has no records */
-    kith_time at_us;  /* nothing is looked at before */
-    struct ulid last; /* the batch that was decided about last: others come first */
+    kith_time at_us;  /* Time of the next check. */
+    struct ulid last; /* The batch of the last proposal, for round robin. */
 };
 
-/* A row of table batch or decision has come. */
+/* Handles a changed row of table batch or decision. */
 void executor_row(struct control *c, struct turn *t, const struct row *row);
-/* Returns when to come again. */
+/* Proposes the next decision if one is due. Returns the time of the next call. */
 kith_time executor_settle(struct control *c, struct turn *t);
 
 #endif

@@ -16,7 +16,7 @@ static bool refuse(struct draft *r, struct bytes service, const char *why)
     return false;
 }
 
-/* A member by name or id; false: it was told so. */
+/* Finds a member by name or id. If there is none, fails the request and returns false. */
 static bool find_node(struct draft *r, struct bytes name, struct ulid *ret)
 {
     const struct member *m = members_find(r->control->context.catalog.members, name);
@@ -30,17 +30,16 @@ static bool find_node(struct draft *r, struct bytes name, struct ulid *ret)
     return m != NULL;
 }
 
-/* ---- one slot ---- */
+/* ---- moving one slot ---- */
 
-/* What is moved. */
 struct mover {
     struct service *service;
     struct slot slot;
     const struct placement *is;
     struct holding data;
     bool counts;
-    struct ulid to;   /* as was asked for; zero: anywhere */
-    struct bytes why; /* empty: somebody wants it */
+    struct ulid to;   /* The requested host; zero for any host. */
+    struct bytes why; /* Empty if a user requested the move. */
 };
 
 static bool find_slot(struct draft *r, const struct change *request, struct mover *m)
@@ -119,7 +118,7 @@ static void write(struct draft *r, const struct mover *m, struct placement_row *
         (void)refuse(r, m->service->row.name, "its placement could not be written");
 }
 
-/* What its host has is left there. */
+/* Moves the slot without its data, which stays on the dead host. */
 static void move_empty(struct draft *r, struct mover *m)
 {
     const struct catalog *c = &r->control->context.catalog;
@@ -221,7 +220,7 @@ static void move_job(struct draft *r, struct mover *m)
     draft_accept(r);
 }
 
-/* It would stop twice, and end up elsewhere. */
+/* An instance that is moved to a drained host would be stopped twice, and end up on another host. */
 static bool is_sent_to_drained(const struct context *c, const struct mover *m)
 {
     return drains_has(&c->drains, &m->to) && !ulid_equal(&m->to, &m->is->row.node) &&
@@ -258,9 +257,9 @@ void moving_move(struct draft *r, const struct change *request)
         move_whole(r, &m);
 }
 
-/* ---- a host ---- */
+/* ---- draining a host ---- */
 
-/* What is there and could be elsewhere. */
+/* Counts the movable slots on the host, and adds their services to the command. */
 static uint32_t count_slots(struct draft *r, const struct ulid *node)
 {
     struct service *s;
@@ -304,8 +303,7 @@ static void say_drained(struct draft *r, const struct ulid *node, struct bytes n
     }
 }
 
-/* What healing had decided: whoever says that the host is to be used knows better. What went wrong there before that
- * counts no more. */
+/* An undrain overrides the quarantine that auto-remediation imposed. Earlier failures on the host no longer count. */
 static void end_rest(struct draft *r, const struct ulid *node)
 {
     const struct heal_rest_row row = {.until_ms = r->turn->wall_us / KITH_MS};
@@ -353,7 +351,7 @@ bool moving_is_over(const struct context *c, const struct ulid *service)
         return true;
     INSTANCES_FOREACH (i, service_instances(s)) {
         if (instance_runs(&c->catalog, i) && !instance_placed(&c->catalog, i))
-            return false; /* it is about to end */
+            return false; /* The old instance has not stopped yet. */
     }
 
     TREE_FOREACH_FROM(p, placement_tree, service_placements(s))

@@ -13,7 +13,7 @@ struct context;
 void moving_move(struct draft *r, const struct change *request);
 void moving_drain(struct draft *r, const struct change *request, bool on);
 
-/* No slot of the service is to move any more, as seen here. */
+/* Whether all moves of the service's slots are complete, in this host's view. */
 bool moving_is_over(const struct context *c, const struct ulid *service);
 
 #endif

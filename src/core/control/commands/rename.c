@@ -186,11 +186,11 @@ struct service_spec rename_reworded(const struct catalog *c, const struct servic
     struct service_spec ret =
         reword_spec(&(struct rewording){.name_of = present_name, .arg = c, .mem = mem}, spec);
 
-    ret.mesh.allow = spec->mesh.allow; /* it goes by the name that a caller runs under */
+    ret.mesh.allow = spec->mesh.allow; /* `allow:` matches the name that a caller runs under. */
     return ret;
 }
 
-/* A new version would have it run once more. */
+/* A new version would run such a service again. */
 static bool runs_once(const struct service_spec *spec)
 {
     return spec->job.kind == JOB_KIND_ONCE ||

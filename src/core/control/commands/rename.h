@@ -8,21 +8,22 @@
  */
 #include "core/control/commands/draft.h"
 
-/* False: it cannot have this name, and r->text says why. */
+/* Returns false, with the reason in r->text, if the service cannot have this name. */
 bool rename_validate(struct draft *r, const struct service *s, struct bytes name);
 void rename_service(struct draft *r, const struct service *s, struct bytes name);
 
-/* Whether a name can be given to a service that is new, or to `taker`. False: it is a former name that is still in use,
- * which r->text says. */
+/* Whether a name can be given to `taker`, or to a new service if that is NULL. Returns false, with the reason in
+ * r->text, if it is another service's previous name and still in use. */
 bool rename_is_free(struct draft *r, struct bytes name, const struct service *taker);
 
-/* Each specification that has a former name in it is applied again with the present one. Accepts or rejects. */
+/* Applies each specification that refers to a previous name again, with the current name. Sends the response. */
 void rename_migrate(struct draft *r);
 
-/* In the `to.number` of its alteration: the service had not had this name before. */
+/* In `to.number` of a rename's alteration: the service never had this name before. */
 #define RENAME_NEW_NAME 1u
 
-/* With the present names of the services that it refers to; in mem. It may be over the wire's bounds then. */
+/* Returns a copy in mem that refers to services by their current names. The copy may exceed the wire format's
+ * limits. */
 struct service_spec rename_reworded(const struct catalog *c, const struct service_spec *spec,
                                     struct arena *mem);
 

@@ -6,7 +6,7 @@
 #include <inttypes.h>
 
 #define MIB       (UINT64_C(1) << 20)
-#define CPU_MOST  UINT64_C(1000000) /* thousandths */
+#define CPU_MOST  UINT64_C(1000000)
 #define BYTE_MOST (UINT64_C(1) << 50)
 
 static uint64_t within(uint64_t value, uint64_t least, uint64_t most)

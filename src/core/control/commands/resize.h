@@ -9,10 +9,12 @@
  */
 #include "core/control/commands/draft.h"
 
-/* False: it cannot be, and r->text says why. 0 in the request: that stays. */
+/* A value of 0 in the request leaves that resource unchanged. Returns false, with the reason in r->text, if the
+ * request is refused. */
 bool resize(struct draft *r, const struct service *s, const struct change *request);
 
-/* What is put into effect in place of `spec`, where `is` runs now; texts and lists are shared. */
+/* Returns `spec` with the autoscaled size of `current`, clamped to the new bounds. Strings and lists are shared with
+ * `spec`. */
 struct service_spec resize_kept(const struct service_spec *is, const struct service_spec *spec);
 
 #endif

@@ -4,7 +4,7 @@
 #include "core/control/placement/hold.h"
 #include "core/control/placement/place.h"
 
-/* By its number, or of a service on every host by the host's name or id. */
+/* Finds a placed slot by its number or, for a service on every host, by the host's name or id. */
 static const struct placement *find(const struct draft *r, const struct service *s,
                                     struct bytes name)
 {
@@ -26,7 +26,7 @@ static const struct placement *find(const struct draft *r, const struct service 
     return NULL;
 }
 
-/* Of a cache nothing is lost: what it had is kept aside. */
+/* Only a cache may restart empty. Its old directory is retained, so nothing is lost. */
 static bool may_be_empty(struct draft *r, const struct service *s)
 {
     const struct service_spec *spec = service_spec(&r->control->context.catalog, s);
@@ -54,7 +54,7 @@ bool again_slot(struct draft *r, const struct service *s, const struct change *r
                    BYTES_ARG(node_called(c, &p->row.node)));
     if (r->text.len || (request->empty && !may_be_empty(r, s)))
         return false;
-    struct slot slot = p->slot; /* the row takes the place of what `p` is */
+    struct slot slot = p->slot; /* Copied, because writing the row invalidates `p`. */
     struct bytes reason =
         request->why.len ? request->why : bytes_str("a user requested the restart");
     struct placement_row row = {.node = p->row.node,

@@ -8,7 +8,7 @@
 
 struct service;
 
-/* True: accept it; else the draft says why not. */
+/* Returns true if the caller should accept the command. Otherwise r->text has the reason. */
 bool again_slot(struct draft *r, const struct service *s, const struct change *request);
 
 #endif

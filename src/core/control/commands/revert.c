@@ -15,16 +15,16 @@ struct reverting {
     const struct catalog *catalog;
     struct altered all;
     bool force;
-    bool spares; /* what has been changed since */
+    bool spares; /* Skip values that were changed again since the command. */
     const struct command_row *command;
 };
 
-/* How a thing stands that the command changed. */
+/* The state of a value that the command changed: as the command set it, back at the old value, or neither. */
 enum standing { STANDS_AS_LEFT, STANDS_BACK, STANDS_CHANGED };
 
-/* ---- what was changed ---- */
+/* ---- collecting the changes ---- */
 
-/* False: it cannot be undone, which is said. */
+/* Returns false, with the reason in the draft's text, if the command cannot be undone. */
 static bool gather(struct reverting *v, const struct command_row *command)
 {
     if (command->lasting.len) {
@@ -38,7 +38,7 @@ static bool gather(struct reverting *v, const struct command_row *command)
     return !v->all.lasting;
 }
 
-/* In the order in which they were carried out, which is not always that of the batch. */
+/* Collects the steps' changes in order of execution, which may differ from their order in the batch. */
 static bool gather_steps(struct reverting *v, const struct ulid *batch, uint32_t count)
 {
     struct draft *r = v->draft;
@@ -85,7 +85,8 @@ static const struct service *service_of(const struct reverting *v, const struct 
     return s && s->known ? s : NULL;
 }
 
-/* It is covered by another one: what was created goes as a whole, and what is gone comes back as a whole. */
+/* Whether another alteration subsumes this one: a created service is removed whole, and a deleted service is
+ * recreated whole. */
 static bool is_covered(const struct reverting *v, const struct alteration *a)
 {
     if (a->aspect == ASPECT_CREATED || a->aspect == ASPECT_DRAINED)
@@ -95,7 +96,7 @@ static bool is_covered(const struct reverting *v, const struct alteration *a)
             is_removal(find(v, &a->of, ASPECT_DESIRED)));
 }
 
-/* ---- how it stands ---- */
+/* ---- comparing with the current state ---- */
 
 static bool runs_like(const struct reverting *v, const struct service *s,
                       const struct ulid *version)
@@ -106,7 +107,7 @@ static bool runs_like(const struct reverting *v, const struct service *s,
     return spec && service_has_spec(s) && revise_says_the_same(v->draft, s, spec);
 }
 
-/* That version runs, or has gone back by itself: nobody has applied another one since. */
+/* Whether the version is running or was rolled back automatically, so that no different one was applied since. */
 static bool is_left_at(const struct reverting *v, const struct service *s,
                        const struct ulid *version)
 {
@@ -157,9 +158,9 @@ static bool is_due(const struct reverting *v, const struct alteration *a)
     return !is_covered(v, a) && stands(v, a) != STANDS_BACK && !is_spared(v, a);
 }
 
-/* ---- whether it can be changed back ---- */
+/* ---- validation ---- */
 
-/* Whatever needs it ends by this undo, too. */
+/* Without `force`, a service may be stopped or removed only if this undo also reverts all of its dependents. */
 static bool may_end(const struct reverting *v, const struct service *s, bool remove)
 {
     struct graph_ids users = validate_users(v->catalog, s, remove, &v->draft->mem);
@@ -179,7 +180,7 @@ static bool may_end(const struct reverting *v, const struct service *s, bool rem
     return true;
 }
 
-/* A service that has the name now makes room if it is being removed, or if this undo removes it. */
+/* A name that another service has is available if that service is being removed, or if this undo removes it. */
 static bool may_have_name(const struct reverting *v, struct bytes name)
 {
     const struct service *other = catalog_named(v->catalog, name);
@@ -194,7 +195,7 @@ static bool may_have_name(const struct reverting *v, struct bytes name)
     return false;
 }
 
-/* Of a service that was removed, and may have been renamed by the same batch before. */
+/* Returns the original name of a removed service, which the same batch may have renamed first. */
 static struct bytes first_name(const struct reverting *v, const struct alteration *removal)
 {
     const struct alteration *renamed = find(v, &removal->of, ASPECT_NAME);
@@ -272,9 +273,9 @@ static bool may_have_edges(const struct reverting *v)
     return v->force || revise_keeps_order(r, specs, ids, n);
 }
 
-/* ---- changing back ---- */
+/* ---- reverting ---- */
 
-/* Whoever has the name is to be removed anyway: it goes at once. */
+/* Deletes the name's current owner immediately; it is due for removal anyway. */
 static void free_name(const struct reverting *v, struct bytes name, const struct ulid *taker)
 {
     const struct service *other = catalog_named(v->catalog, name);
@@ -283,7 +284,7 @@ static void free_name(const struct reverting *v, struct bytes name, const struct
         desire_remove_now(v->draft, other);
 }
 
-/* Its rows are gone, so it is another service with what that one had. */
+/* The service's rows are deleted, so this creates a new service from the recorded specification. */
 static void create_again(struct reverting *v, const struct alteration *a, uint32_t number)
 {
     struct draft *r = v->draft;
@@ -331,8 +332,8 @@ static void revert_desired(struct draft *r, const struct service *s, const struc
 {
     struct ulid id = s->id, version = s->row.spec;
 
-    if (is_removal(
-            a)) { /* its coordinator may be deleting its rows: new ones outlive that (removal.h) */
+    /* The coordinator may be deleting the rows. Rewritten rows survive that (removal.h). */
+    if (is_removal(a)) {
         draft_put_count(r, &id, s->count.count, s->count.every_host);
         apply_again(r, s, &version, number);
     }
@@ -344,7 +345,7 @@ static void revert_desired(struct draft *r, const struct service *s, const struc
     desire_set(r, &id, (enum desired)a->from.number);
 }
 
-/* A version that was applied after the command refers to it. */
+/* Whether a version that was applied after the command refers to this name. */
 static bool is_adopted(const struct reverting *v, struct bytes name)
 {
     const struct service *s;
@@ -361,7 +362,7 @@ static bool is_adopted(const struct reverting *v, struct bytes name)
     return false;
 }
 
-/* A name that it had from this command alone stands for nothing again, unless others have taken it up since. */
+/* Also deletes a name that this command introduced, unless a later version of some service refers to it. */
 static void revert_name(const struct reverting *v, const struct service *s,
                         const struct alteration *a)
 {
@@ -412,7 +413,7 @@ static void revert_one(struct reverting *v, const struct alteration *a, uint32_t
     }
 }
 
-/* Unless nothing would be left to do: then the refusal says more. */
+/* Skips values that were changed since, unless nothing would be left to undo: then the refusal is more informative. */
 static void spare(struct reverting *v)
 {
     bool some = false;
@@ -436,7 +437,7 @@ static void say_spared(const struct reverting *v)
         buf_str(text, "; everything else is undone");
 }
 
-/* False: it is said why not. */
+/* Returns false, with the reason in the draft's text, if the undo is refused. */
 static bool revert_all(struct reverting *v, const struct command_row *command)
 {
     struct ulid own = draft_derive(&v->draft->terms.cause, DERIVED_UNDO, 0);

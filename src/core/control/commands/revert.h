@@ -10,12 +10,12 @@
  */
 #include "core/control/commands/draft.h"
 
-/* Accepts or rejects. */
+/* Undoes the command if possible, and sends the response. */
 void revert(struct draft *r, const struct ulid *command, bool force);
 
-/* How the answer begins when there was nothing to change back. */
+/* Starts the response if there was nothing to revert. */
 #define REVERT_NOTHING "nothing to undo"
-/* How it begins when something was left as others had changed it. A semicolon ends the list. */
+/* Starts the response if services were skipped because of later changes. A semicolon ends their list. */
 #define REVERT_BUT "except for what was changed since:"
 
 #endif

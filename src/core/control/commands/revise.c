@@ -38,7 +38,7 @@ void revise(struct draft *r, const struct service *s, const struct service_spec 
     struct service_row row = s->row;
     struct ulid id = s->id;
 
-    row.name = arena_bytes(&r->mem, s->row.name); /* the held one goes when the row is written */
+    row.name = arena_bytes(&r->mem, s->row.name); /* Writing the row frees the catalog's copy. */
     row.spec = *spec_id;
     row.served = revise_served(r, s);
     draft_put_spec(r, &id, spec_id, spec);
@@ -80,7 +80,8 @@ bool revise_says_the_same(struct draft *r, const struct service *s, const struct
     return revise_same(&is, &other);
 }
 
-/* The newest one before the present one that says something else; *ret_id is its own. NULL: none. In r->mem. */
+/* Returns the newest earlier version that differs from the current one, in r->mem, and its id; NULL if there is
+ * none. */
 static const struct service_spec *former(struct draft *r, const struct service *s,
                                          struct ulid *ret_id)
 {
@@ -151,7 +152,7 @@ static void confirm_back(struct draft *r, const struct service *s, const struct 
     draft_put_service(r, &id, &row);
 }
 
-/* Another service may have taken a name or port since the former version gave it up. */
+/* Another service may have taken a name or port since the previous version released it. */
 static bool claim_again(struct draft *r, struct service_spec *spec)
 {
     const struct catalog *c = &r->control->context.catalog;
@@ -192,7 +193,7 @@ bool revise_back(struct draft *r, const struct service *s, const struct ulid *ve
     }
     struct service_spec sized = revise_kept(r, s, spec);
 
-    if (is->network.confined) /* only an apply lifts that */
+    if (is->network.confined) /* Only an apply can lift the confinement. */
         sized.network.confined = sized.network.mode == NETWORK_MODE_HOST;
     if (validate_becomes_job(s, &sized)) {
         buf_str(&r->text, VALIDATE_BECOMES_JOB);

@@ -3,7 +3,7 @@
 #include "core/control/catalog/spec_fields.h"
 #include "lib/base/variables.h"
 
-/* ${endpoint.SERVICE} and ${mesh.SERVICE} */
+/* Rewrites ${endpoint.SERVICE} and ${mesh.SERVICE}. */
 static struct bytes reword(const struct rewording *how, struct bytes text)
 {
     struct variable v = {0};

@@ -1,16 +1,17 @@
 #ifndef KITH_CONTROL_REWORD_H
 #define KITH_CONTROL_REWORD_H
-/* A specification with other names for the services that it refers to, in its lists and in its variables. */
+/* Replaces the names of the services that a specification refers to, in its lists and in its variables. */
 #include "core/wire/gen/service.h"
 #include "lib/base/arena.h"
 
 struct rewording {
-    struct bytes (*name_of)(const void *arg, struct bytes name); /* it may be the same one */
+    /* Returns the new name, which may equal the old one. */
+    struct bytes (*name_of)(const void *arg, struct bytes name);
     const void *arg;
     struct arena *mem;
 };
 
-/* Its own name stays. The result is in how->mem. */
+/* The specification's own name is unchanged. The result is allocated in map->mem. */
 struct service_spec reword_spec(const struct rewording *how, const struct service_spec *from);
 
 #endif

@@ -6,7 +6,8 @@
 #include "core/control/catalog/versions.h"
 #include "core/control/control_internal.h"
 
-/* When the first version after `former` that has not been rolled back was applied, or else the last one. */
+/* Returns when the successor of `previous` was applied: the first later version that was not rolled back, or else
+ * the newest version. */
 static kith_time successor_us(const struct state *state, const struct service *s,
                               const struct ulid *former)
 {
@@ -19,7 +20,7 @@ static kith_time successor_us(const struct state *state, const struct service *s
     return version_applied_us(state, &s->id, &at);
 }
 
-/* One from before an earlier update that has failed lacks what `former` has written since. */
+/* Skips snapshots taken for earlier, failed updates: they lack the data that `previous` wrote afterwards. */
 static const struct volume_snapshot *find_match(struct draft *r, const struct service *s,
                                                 const struct volume *v, const struct ulid *former)
 {

@@ -3,8 +3,8 @@
 /* `kith rollback --with-data`: which snapshot has the data of a previous version (catalog/snapshot_rows.h). */
 #include "core/control/commands/draft.h"
 
-/* The snapshot that was taken when the version `former` ended. `next` is that version as it would be applied again.
- * False: there is none that could be restored now, and r->text says why. */
+/* Finds the snapshot that was taken when the version `previous` ended. `next` is that version as it would be applied
+ * again. Returns false, with the reason in r->text, if no such snapshot can be restored now. */
 bool rollback_data_find(struct draft *r, const struct service *s, const struct ulid *former,
                         const struct service_spec *next, struct ulid *ret);
 

@@ -17,7 +17,7 @@ const struct service_spec *spec_claims_requested(const struct apply *request, st
 
 /* ---- recording ---- */
 
-/* By roles, because a team has many tokens. Empty for an administrator. */
+/* Identifies the author by roles, because a team has many tokens. Empty for an administrator. */
 static struct bytes author_of(const struct spec_claims *by)
 {
     struct buf text = {0};
@@ -33,7 +33,7 @@ static struct bytes author_of(const struct spec_claims *by)
     return author;
 }
 
-/* A new wildcard is never older than a name that it covers, whatever the clocks say. */
+/* A new wildcard's claim is never older than that of a name that it covers, even with clock skew. */
 static struct ulid new_name_claim(const struct spec_claims *by, struct bytes name)
 {
     const struct ingress_claim *at = NULL;
@@ -150,7 +150,7 @@ const struct service_spec *spec_claims_apply(struct spec_claims *by,
 struct wanted_route {
     struct ingress_route route;
     const struct service_spec *spec;
-    uint32_t index; /* among its names */
+    uint32_t index; /* Index among the service's ingress names. */
 };
 
 static int compare_wanted(const void *a, const void *b)

@@ -11,17 +11,18 @@
 struct spec_claims {
     const struct catalog *catalog;
     struct turn *turn;
-    const struct authority_subject *who; /* it has passed access/required_permissions.h */
+    const struct authority_subject *who; /* Already authorized by access/required_permissions.h. */
     struct arena *mem;
-    /* Zero at first. The steps of a batch share it, so that they can share a new name. */
+    /* The id for new claims, initially zero. The steps of a batch share it, so that they can share a new name. */
     struct ulid now;
 };
 
-/* A copy in mem, with those fields replaced. Without `who` they stay: a batch got them when it was submitted. */
+/* Returns a copy in mem with the claim fields set. If `who` is NULL, returns `specs` unchanged: a batch got its
+ * claims when it was submitted. */
 const struct service_spec *spec_claims_apply(struct spec_claims *by,
                                              const struct service_spec *specs, uint32_t n);
 
-/* False: another service has an ingress name and path that the request claims. */
+/* Returns false if another service has an ingress name and path that the request claims. */
 bool spec_claims_validate(const struct catalog *c, const struct apply *request,
                           struct validate_error *err);
 

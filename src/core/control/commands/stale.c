@@ -14,9 +14,9 @@ struct search {
     const struct turn *turn;
     stale_fn *found;
     void *arg;
-    struct ulid *kept; /* versions and renamed services that commands refer to, in order */
+    struct ulid *kept; /* Sorted ids of the versions and renamed services that commands refer to. */
     size_t kept_n;
-    struct arena mem; /* of one row */
+    struct arena mem; /* Reset after each row. */
 };
 
 static void tell(struct search *s, const struct row *row, struct bytes subject, const char *why,
@@ -44,7 +44,7 @@ static bool is_older(const struct search *s, const struct row *row, kith_time th
     return hlc_wall_us(row->version.minor) + than_us < s->turn->wall_us;
 }
 
-/* ---- what commands refer to ---- */
+/* ---- references from commands ---- */
 
 static int by_id(const void *a, const void *b)
 {
@@ -53,7 +53,7 @@ static int by_id(const void *a, const void *b)
 
 static void keep(struct search *s, const struct ulid *id)
 {
-    if (!(s->kept_n & (s->kept_n - 1))) /* room doubles */
+    if (!(s->kept_n & (s->kept_n - 1))) /* The capacity doubles at each power of two. */
         s->kept = mem_grow(s->kept, s->kept_n ? 2 * s->kept_n : 1, sizeof(*s->kept));
     s->kept[s->kept_n++] = *id;
 }
@@ -168,7 +168,7 @@ static void look_at_service(struct search *s, const struct row *row)
              arena_printf(&s->mem, "kith rm --force %s", ulid_text(&id).s));
 }
 
-/* Some instance still runs with a version that has the name. */
+/* Whether an instance still runs an older version that refers to this name. */
 static bool is_run_with(struct search *s, struct bytes name)
 {
     const struct instance *i;
@@ -252,7 +252,7 @@ void stale_walk(const struct context *c, const struct turn *t, stale_fn *found, 
     walk(&s, TABLE_ID_SERVICE, look_at_service);
     walk(&s, TABLE_ID_DATA, look_at_data);
     walk(&s, TABLE_ID_NAME, look_at_name);
-    /* Specifications first: a bad one whose verdict went before it would count as good. */
+    /* Specifications first: a bad version would count as good if its verdict were deleted before it. */
     walk(&s, TABLE_ID_SPEC, look_at_version);
     walk(&s, TABLE_ID_VERSION, look_at_version);
     walk(&s, TABLE_ID_COUNT, look_at_part);
@@ -263,7 +263,7 @@ void stale_walk(const struct context *c, const struct turn *t, stale_fn *found, 
     arena_deinit(&s.mem);
 }
 
-/* ---- collected ---- */
+/* ---- collection ---- */
 
 struct collection {
     struct {
@@ -295,7 +295,7 @@ void stale_collect(struct draft *r)
     struct context *c = &r->control->context;
     struct collection *all = arena_alloc(&r->mem, sizeof(*all));
 
-    /* The other side of a cut may refer to what nothing here does. */
+    /* The other side of a partition may refer to rows that are unreferenced here. */
     if (!quorum_lives(quorum_of(&c->catalog))) {
         turn_fail(
             r->turn, r->in, FAIL_CODE_NO_MAJORITY, "%s",

@@ -15,23 +15,24 @@
 #include "core/control/commands/draft.h"
 
 #define STALE_VERSIONS 5u
-#define STALE_AFTER    (1 * KITH_HOUR) /* until then the rest of a service may be on its way */
+/* Until then, the other rows of a service may still be in transit. */
+#define STALE_AFTER    (1 * KITH_HOUR)
 #define STALE_REMOVAL  (10 * KITH_MIN)
-#define STALE_COLLECTS 4096u /* rows in one command */
+#define STALE_COLLECTS 4096u /* Rows deleted by one command. */
 
-struct stale { /* borrowed for the call */
+struct stale { /* Valid only during the callback. */
     const struct row *row;
     struct bytes subject;
     const char *why;
-    const char *remedy; /* NULL: it can be collected */
+    const char *remedy; /* The command that removes the row; NULL if stale_collect() does. */
 };
 
 typedef void stale_fn(void *arg, const struct stale *one);
 
-/* For each, by table and key. It reads all rows of these tables. */
+/* Calls `found` for each stale row, by table and key. Scans the tables in full. */
 void stale_walk(const struct context *c, const struct turn *t, stale_fn *found, void *arg);
 
-/* Accepts or rejects. */
+/* Deletes the collectable rows, and sends the response. Requires a majority. */
 void stale_collect(struct draft *r);
 
 #endif

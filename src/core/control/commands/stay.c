@@ -13,9 +13,9 @@
 
 #define DROP      DATA_DIRS_DROP
 #define DRAIN     DRAINED_PREFIX
-#define REBALANCE "rebalance/" /* and no id */
+#define REBALANCE "rebalance/" /* Followed by the zero id. */
 
-/* The id behind a prefix. */
+/* Parses the id that follows `prefix` in a key. */
 static bool id_behind(struct bytes key, const char *prefix, struct ulid *ret)
 {
     size_t len = bytes_str(prefix).len;
@@ -101,7 +101,7 @@ uint32_t stay_drop_all(struct draft *r, struct bytes service)
     struct row row = {0};
     uint32_t n = 0;
 
-    /* The lineages first: this host's own rows go as they are dropped. */
+    /* Collect the lineages first: dropping one deletes this host's row from the table being walked. */
     while (state_walk(r->turn->state, TABLE_ID_DATA, &row)) {
         struct data_row says;
         struct wire_error err;
@@ -170,7 +170,7 @@ bool stay_carry_out(struct draft *r, const struct change *request)
 
 /* ---- on every host ---- */
 
-/* Somebody asked, and not too long ago. */
+/* Ignores requests older than REBALANCE_KEEP. */
 static void take_rebalance(struct balance *balance, struct context *c, const struct turn *t,
                            const struct row *row)
 {

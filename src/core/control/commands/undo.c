@@ -37,7 +37,7 @@ static struct bytes writer(const struct context *c, const struct row *row, struc
                        : bytes_str(arena_printf(mem, "%s", ulid_text(&row->origin).s));
 }
 
-/* ---- in words ---- */
+/* ---- describing values ---- */
 
 static struct bytes count_text(const struct row *row, struct arena *mem)
 {
@@ -138,7 +138,7 @@ static struct bytes in_words(const struct state *state, const struct row *row, s
     }
 }
 
-/* The service that a row hangs on; NULL: on none, or it is not here. */
+/* Returns the service that a row belongs to; NULL if there is none or it is unknown here. */
 static struct service *service_of(const struct context *c, const struct row *row)
 {
     struct ulid id;
@@ -168,10 +168,10 @@ static struct bytes about(const struct context *c, const struct row *row, struct
     return bytes_str(arena_printf(mem, "%s", ulid_text(&id).s));
 }
 
-/* ---- shown ---- */
+/* ---- listing conflicts ---- */
 
-/* Who wrote what is held. A value of a realm that came from the other cluster was written there: the host here that is
- * its writer has only copied it. */
+/* Names the writer of the winning value. A realm's value that came from the other cluster is attributed to that
+ * cluster, because the local host only copied it. */
 static struct bytes held_by(const struct context *c, const struct turn *t, const struct row *lost,
                             const struct row *held, struct arena *mem)
 {
@@ -235,7 +235,7 @@ void undo_answer(struct context *c, struct turn *t, const struct incoming *in)
     arena_deinit(&mem);
 }
 
-/* ---- brought back ---- */
+/* ---- restoring ---- */
 
 static const struct row *find(const struct state *state, uint64_t conflict)
 {

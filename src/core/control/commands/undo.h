@@ -11,11 +11,11 @@
 
 struct context;
 
-/* get_conflicts. */
+/* Handles a get_conflicts request. */
 void undo_answer(struct context *c, struct turn *t, const struct incoming *in);
-/* Brings one back, or answers why not. */
+/* Restores the losing value of a conflict if possible, and sends the response. */
 void undo(struct draft *r, uint64_t conflict);
-/* As people read and write it. In mem. */
+/* Formats a conflict's id for users, in mem. */
 struct bytes undo_id(struct arena *mem, uint64_t conflict);
 
 #endif

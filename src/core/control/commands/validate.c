@@ -74,7 +74,7 @@ static bool is_known(const struct service_spec *spec, const struct variable *v)
     if (bytes_equal_str(v->name, "slot"))
         return variable_slot(v->arg, &number, &port) && has_port(spec, port);
     if (bytes_equal_str(v->name, "mesh") && v->arg.len && memchr(v->arg.data, '@', v->arg.len))
-        return true; /* of another cluster */
+        return true; /* A service of another cluster. */
     if (bytes_equal_str(v->name, "messages"))
         return bus_value_known(spec, v->arg);
     return (bytes_equal_str(v->name, "endpoint") || bytes_equal_str(v->name, "mesh")) &&
@@ -264,7 +264,7 @@ static bool in_request(const struct apply *request, const struct ulid *ids, cons
     return false;
 }
 
-/* The graph as it is, without the edges that the request states again. */
+/* Copies the dependency graph, without the edges that the request redefines. */
 static struct graph *graph_without(const struct catalog *c, const struct apply *request,
                                    const struct ulid *ids)
 {
@@ -310,7 +310,7 @@ static bool say_cycle(const struct catalog *c, const struct apply *request, cons
     return false;
 }
 
-/* Services that have waited for a name need the service that the request creates with it. */
+/* Adds edges to the request's new services from existing services that already need their names. */
 static void add_waiting(struct graph *g, const struct catalog *c, const struct apply *request,
                         const struct ulid *ids)
 {
@@ -374,7 +374,7 @@ static bool is_understood(void *arg, const struct spec_value *value)
 
 bool validate_unknown_at(const struct service_spec *spec, uint32_t feature, struct buf *what)
 {
-    /* Values that came later than their fields, and one consequence that is worth spelling out. */
+    /* Values that are newer than their fields, and one case that deserves a more specific message. */
     const struct {
         bool used;
         uint32_t feature;
@@ -509,6 +509,6 @@ bool validate_user_blocks(const struct catalog *c, const struct authority_subjec
 
     if (who)
         return validate_may(who, ACCESS_RIGHT_RUN, user->row.name);
-    /* A batch runs without its author's roles, so what the author of `user` could do decides. */
+    /* A batch runs without its author's roles, so the permissions of the dependent's author decide. */
     return !spec || service_holds(c, user, s);
 }

@@ -3,7 +3,7 @@
 #include "core/control/catalog/mentions.h"
 #include "core/control/services/affinity.h"
 
-/* The tag that the two require different values of; empty: there is none. */
+/* Returns a tag for which the two services require different values, or an empty string. */
 static struct bytes disputed_tag(const struct service_spec *a, const struct service_spec *b)
 {
     for (uint32_t k = 0; k < a->require_n; k++) {
@@ -58,7 +58,8 @@ static bool is_possible(const struct catalog *c, const struct affinity_group *g,
     return true;
 }
 
-/* What went wrong among others, by commands on two sides of a cut, is no reason to refuse this request. */
+/* Whether the group has a service of the request. Conflicts among other services, created on two sides of a
+ * partition, are no reason to refuse it. */
 static bool is_concerned(const struct affinity_view *v, const struct affinity_group *g)
 {
     for (uint32_t k = 0; k < g->count; k++) {
@@ -82,7 +83,8 @@ static bool vet_group(const struct affinity_view *v, const struct service_spec *
     return false;
 }
 
-/* A service file is told so with its line; this is for those who come by another way, or by a former name. */
+/* The parser of service files reports these errors with a line number. This covers other clients, and references by
+ * a previous name. */
 static const char *fault_of(const struct catalog *c, const struct service_spec *spec)
 {
     for (uint32_t k = 0; k < spec->affinity_n; k++) {

@@ -6,10 +6,12 @@
  */
 #include "core/control/commands/validate.h"
 
-/* Of the request's services, and of all others that are to be with one of them. False: `err` says why not. */
+/* Checks the request's services, and all others that must share a host with one of them. Returns false with the
+ * reason in `err`. */
 bool validate_affinity(const struct catalog *c, const struct apply *request,
                        struct validate_error *err);
-/* Something that the service is to be with is to be with a service of this name, which it is to get. */
+/* Whether renaming the service to `name` creates a cycle, because a service in its place.with group has that name
+ * under place.with. */
 bool validate_affinity_closes_cycle(const struct catalog *c, const struct service_spec *spec,
                                     struct bytes name);
 

@@ -1,6 +1,6 @@
 #include "core/control/commands/validate_mesh.h"
 
-/* As it will be; NULL: there is none of that name. */
+/* Returns the named service's specification as it will be after the request, or NULL. */
 static const struct service_spec *find(const struct catalog *c, const struct apply *request,
                                        struct bytes name)
 {
@@ -18,7 +18,7 @@ static const char *kind_name(enum mesh_kind kind)
     return kind == MESH_KIND_TCP ? "tcp" : "http";
 }
 
-/* NULL, too, where it is as it should be. */
+/* Returns the named service if it exists and its mesh kind differs from that of `spec`; otherwise NULL. */
 static const struct service_spec *other_kind(const struct catalog *c, const struct apply *request,
                                              const struct service_spec *spec, struct bytes name)
 {

@@ -7,7 +7,7 @@
  */
 #include "core/control/commands/validate.h"
 
-/* False: `why` says it. */
+/* Returns false with the reason in `why`. */
 bool validate_mesh(const struct catalog *c, const struct apply *request,
                    const struct service_spec *spec, struct buf *why);
 

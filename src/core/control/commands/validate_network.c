@@ -78,7 +78,7 @@ static bool vet_mode(const struct service_spec *spec, struct buf *why)
     return true;
 }
 
-/* These texts go into /etc/hosts and /etc/resolv.conf. */
+/* These strings go into /etc/hosts and /etc/resolv.conf. */
 static bool vet_words(const struct bytes *words, uint32_t n, const char *what, struct buf *why)
 {
     for (uint32_t k = 0; k < n; k++) {
@@ -145,7 +145,8 @@ static bool vet_published(const struct network_spec *n, struct buf *why)
     return true;
 }
 
-/* A port that `spec` publishes or, on the host's network, has a fixed number for; 0: none of `wanted`. */
+/* Returns a port of `wanted` that `spec` publishes, or uses as a fixed port on the host's network; 0 if there is
+ * none. */
 static unsigned holds(const struct service_spec *spec, const struct published_port *wanted)
 {
     unsigned port = 0;
@@ -159,7 +160,7 @@ static unsigned holds(const struct service_spec *spec, const struct published_po
     return port;
 }
 
-/* The service published this port before the other one did, and keeps it. */
+/* Whether the service published this port before the other service did, and thus keeps it. */
 static bool keeps(const struct catalog *c, const struct service_spec *spec,
                   const struct service_spec *other, const struct published_port *p)
 {
@@ -274,7 +275,7 @@ bool validate_listeners(const struct catalog *c, const struct state *state,
             continue;
         const struct service *s = catalog_named(c, spec->name);
 
-        if (!hosts.items) /* blocks do not matter here, so any range will do */
+        if (!hosts.items) /* Address blocks do not matter here, so any range will do. */
             hosts = host_claims_read(c, state, RANGE_DEFAULT, &mem);
         for (uint32_t j = 0; j < hosts.count && ok; j++)
             ok = !node_lives(c, &hosts.items[j].node) ||

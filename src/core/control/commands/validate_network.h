@@ -5,10 +5,11 @@
 
 #define VALIDATE_PUBLISHED_MAX 16384u /* ports of one service; kithd binds a socket for each */
 
-/* False: *why has the cause and the remedy. */
+/* Returns false with the cause and the remedy in *why. */
 bool validate_network(const struct catalog *c, const struct apply *request,
                       const struct service_spec *spec, struct buf *why);
-/* As validate_apply(), for ports that a service begins to publish and on which a program of some host listens. */
+/* Refuses ports that a service newly publishes if a program on some host already listens on them. Returns as
+ * validate_apply(). */
 bool validate_listeners(const struct catalog *c, const struct state *state,
                         const struct apply *request, struct validate_error *err);
 

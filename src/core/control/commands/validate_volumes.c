@@ -77,7 +77,7 @@ static bool vet_backup(const struct service_spec *spec, struct buf *why)
     return !why->len;
 }
 
-/* Where it writes to a path of its host; empty: nowhere. */
+/* Returns the mount point of the first writable host path, or an empty string. */
 static struct bytes find_host_mount(const struct container_spec *container)
 {
     for (uint32_t k = 0; k < container->volumes_n; k++) {

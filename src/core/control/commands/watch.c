@@ -11,7 +11,7 @@
 
 #include <string.h>
 
-#define TAKE_OVER_MS (INT64_C(24) * 3600 * 1000) /* older commands stay as they were left */
+#define TAKE_OVER_MS (INT64_C(24) * 3600 * 1000) /* Older commands are not taken over. */
 
 void watch_deinit(struct watch *w)
 {
@@ -31,7 +31,7 @@ void watch_add(struct watch *w, const struct watched *command)
         mem_copy(command->services, command->services_n * sizeof(*command->services));
 }
 
-/* As the service is wanted, whichever command said so last. */
+/* Whether the service is in its desired state, regardless of which command set that last. */
 static bool in_effect(const struct context *c, const struct ulid *id)
 {
     const struct service *s = catalog_get(&c->catalog, id);
@@ -42,13 +42,15 @@ static bool in_effect(const struct context *c, const struct ulid *id)
         return false;
     struct progress p;
 
-    if (s->proven < service_wanted(&c->catalog, s)) /* as long as most of them start */
+    /* Fast path while instances are still starting. */
+    if (s->proven < service_wanted(&c->catalog, s))
         return false;
     progress_look(&c->catalog, s, &p);
     return progress_settled(&c->catalog, s, &p);
 }
 
-/* Until its services are healthy on the new host, a volume may still come back. */
+/* A moved volume still counts for its previous host, to which it may return until its services are healthy on the
+ * new one. */
 static bool has_volumes(const struct volumes *all, const struct ulid *node)
 {
     for (uint32_t k = 0; k < all->count; k++) {
@@ -62,7 +64,8 @@ static bool has_volumes(const struct volumes *all, const struct ulid *node)
     return false;
 }
 
-/* A run of a job does not move, and the command's row names only so many services. So all instances are checked. */
+/* Whether a drain is complete. Checks all instances, because runs of jobs do not move and the command's row lists a
+ * limited number of services. */
 static bool is_emptied(const struct context *c, const struct state *state, const struct watched *w)
 {
     struct arena mem = {0};
@@ -121,7 +124,7 @@ static bool is_done(const struct context *c, const struct state *state, const st
     return true;
 }
 
-/* The version that it applied is bad: the one before runs. */
+/* Whether a version that the command applied was rolled back automatically. */
 static bool went_back(const struct context *c, const struct watched *w)
 {
     for (uint32_t k = 0; k < w->services_n; k++) {
@@ -137,12 +140,12 @@ static bool went_back(const struct context *c, const struct watched *w)
     return false;
 }
 
-/* Somebody has given up on what it applied. That the service is as wanted now is no success of this command. */
+/* Whether a later command reverted this apply. Reaching the desired state is then no success of this command. */
 static bool was_taken_back(const struct context *c, const struct state *state,
                            const struct watched *w)
 {
     struct arena mem = {0};
-    /* A command lists all its services, so it is not decoded for each of them. */
+    /* A command row lists all its services, so avoid decoding it again for each service. */
     struct ulid seen = w->id;
     struct command_row own = {0}, last;
     bool was = false, has_own = false;
@@ -290,7 +293,7 @@ static void take_over(struct watch *watch, const struct context *c, const struct
         if (ulid_equal(&watch->items[k].id, id))
             return;
     }
-    /* Batches and their steps have their executor. */
+    /* The executor tracks batches and their steps. */
     if (command_read(t->state, id, &command, &mem) && command.kind != COMMAND_KIND_BATCH &&
         command.at_ms + TAKE_OVER_MS > t->wall_us / KITH_MS &&
         !state_get(t->state, TABLE_ID_BATCH, ulid_bytes(&command.cause)) &&
@@ -313,7 +316,7 @@ void watch_take_over(struct watch *watch, const struct context *c, const struct 
         const struct row *next = state_next(t->state, row, all);
         struct ulid id;
 
-        /* The last that it said of a command is its second word: that it was accepted, or not. */
+        /* A command can be unfinished only if the host's last event for it is number 1: accepted or rejected. */
         memcpy(id.b, row->key.data + sizeof(id.b), sizeof(id.b));
         if (row->key.data[row->key.len - 1] == 1 &&
             (!next || memcmp(next->key.data + sizeof(id.b), id.b, sizeof(id.b)) != 0) &&

@@ -17,31 +17,32 @@ struct watched {
     enum command_kind kind;
     struct ulid *services;
     uint32_t services_n;
-    uint32_t next_number; /* of its next event */
+    uint32_t next_number; /* Number of the command's next history event. */
 };
 
-struct watch { /* a zeroed one is valid and empty */
+struct watch { /* A zeroed struct is valid and empty. */
     struct watched items[WATCH_MAX];
     uint32_t count;
 };
 
 void watch_deinit(struct watch *w);
-void watch_add(struct watch *w, const struct watched *command); /* copies what it points to */
-/* Ends the watching of those that are in effect now. */
+void watch_add(struct watch *w, const struct watched *command); /* Copies the list of services. */
+/* Records the outcome of commands that have taken effect or failed, and stops watching them. */
 void watch_settle(struct watch *watch, struct context *c, struct turn *t);
-/* Goes on with what that peer left unfinished: it has gone, or it is this one and has just started. */
+/* Takes over the unfinished commands of `node`: a lost host, or this host after a restart. */
 void watch_take_over(struct watch *watch, const struct context *c, const struct turn *t,
                      const struct ulid *node);
-/* A row of table command_event has come, which may be after its peer has gone. */
+/* Handles a row of table command_event, which may arrive after its host was lost. */
 void watch_event(struct watch *watch, struct context *c, const struct turn *t,
                  const struct row *row);
 
-/* What has come of a command that was accepted: DONE or FAILED, with a static text, or RUNNING. */
+/* Returns the outcome of an accepted command: DONE or FAILED, with a static string in *ret_why, or RUNNING. */
 enum command_state watch_outcome(const struct context *c, const struct state *state,
                                  const struct ulid *id, struct bytes *ret_why);
 
-/* Why a command that is RUNNING has not taken effect, as one of its instances says; in mem, and empty if none says
- * anything. *ret_hopeless: no instance of that service can be started, and waiting does not change that. */
+/* Returns why a RUNNING command has not taken effect, as reported by one of its instances; empty if none reports a
+ * problem. Allocated in mem. Sets *ret_permanent if no instance of that service can start, and waiting would not
+ * help. */
 struct bytes watch_obstacle(const struct context *c, const struct state *state,
                             const struct ulid *id, bool *ret_hopeless, struct arena *mem);
 

@@ -6,7 +6,7 @@
  */
 #include "core/state/turn.h"
 
-/* The first `parts` of the text, which ": " separates. The result of a program is one part. */
+/* Returns the first `parts` parts of the text, which are separated by ": ". The result of a program has one part. */
 struct bytes check_text_result(struct bytes text, unsigned parts);
 
 /* Whether the client of this request may read the output of this service. */

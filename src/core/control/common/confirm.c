@@ -1,6 +1,6 @@
 /*
- * confirm: the peer that took a command sends its rows, in parts of one frame, to every member that is to have
- * them; each answers each part (`confirmed`, with the part's number as correlation).
+ * The host that accepted a command sends its rows to the other members, in parts of one frame each. A member
+ * acknowledges each part with `confirmed`, using the part's number as the correlation id.
  */
 #include "core/control/common/confirm.h"
 
@@ -13,28 +13,28 @@
 
 #include <string.h>
 
-#define PART_BYTES  60000u /* of records, unless one is larger */
+#define PART_BYTES  60000u /* A part is closed once its records reach this size. */
 #define NAMES_SHOWN 8u
 
-struct confirmer { /* a member and what it has said */
+struct confirmer { /* One member's progress. */
     struct ulid node;
-    uint64_t parts;     /* bits of those that it has confirmed */
-    kith_time asked_us; /* KITH_NEVER: not yet */
+    uint64_t parts;     /* Bit mask of the confirmed parts. */
+    kith_time asked_us; /* KITH_NEVER if nothing was sent yet. */
 };
 
 struct confirmation {
-    uint64_t number; /* of its first part; the others follow */
+    uint64_t number; /* Correlation id of the first part; the others are consecutive. */
     struct ack ack;
     struct envelope envelope;
     struct principal who;
     uint64_t route;
     enum wire_kind kind;
-    struct buf payload; /* the answer */
+    struct buf payload; /* The response for the client. */
     struct buf parts[CONFIRM_PARTS];
     uint32_t parts_n;
     struct confirmer *members;
     uint32_t members_n, members_cap;
-    uint64_t token; /* nobody hears of the rows before this batch is on disk here */
+    uint64_t token; /* The rows are not sent before this store batch is on the local disk. */
     kith_time until_us;
 };
 
@@ -121,7 +121,7 @@ void confirm_unpushed(struct confirm_rows *r, const struct turn *t)
     }
 }
 
-/* Packs them into payloads. False: they are too many. */
+/* Encodes the rows into parts. Returns false if they need more than CONFIRM_PARTS. */
 static bool make_parts(struct confirmation *w, const struct confirm_rows *rows)
 {
     for (uint32_t at = 0; at < rows->records_n;) {
@@ -138,7 +138,7 @@ static bool make_parts(struct confirmation *w, const struct confirm_rows *rows)
     return true;
 }
 
-/* ---- who is to confirm ---- */
+/* ---- counting confirmations ---- */
 
 static bool has_all(const struct confirmation *w, const struct confirmer *m)
 {
@@ -170,7 +170,7 @@ static struct confirmer *need_member(struct confirmation *w, const struct ulid *
     return &w->members[w->members_n++];
 }
 
-/* How many have it, and how many are to have it; both with this peer. */
+/* Confirmations received and required, both including this host. */
 struct tally {
     uint32_t have, wanted;
 };
@@ -197,7 +197,8 @@ static struct tally count(const struct context *c, struct confirmation *w)
     return t;
 }
 
-/* Whether everybody who lives has it; for all and converged a count is not enough, since some may have died since. */
+/* Whether every live member has confirmed. For `all` and `converged` a count is not enough, because a member may
+ * have died after confirming. */
 static bool all_live_have(const struct context *c, struct confirmation *w)
 {
     for (const struct member *m = members_first(c->catalog.members); m;
@@ -233,7 +234,7 @@ static bool is_enough(const struct context *c, struct confirmation *w)
     return t.have >= t.wanted && (w->ack.kind != ACK_KIND_MAJORITY || most_voters_have(c, w));
 }
 
-/* ---- asking ---- */
+/* ---- sending ---- */
 
 static void ask(struct turn *t, struct confirmation *w, struct confirmer *m, struct bytes uri)
 {
@@ -248,7 +249,7 @@ static void ask(struct turn *t, struct confirmation *w, struct confirmer *m, str
     m->asked_us = t->now_us;
 }
 
-/* Asks members that live and have not answered lately, as many as the window takes. */
+/* Sends the unconfirmed parts to live members that were not contacted within CONFIRM_RETRY, up to the window size. */
 static void ask_all(struct context *c, struct turn *t, struct confirmation *w)
 {
     uint32_t under_way = 0;
@@ -274,7 +275,7 @@ static void ask_all(struct context *c, struct turn *t, struct confirmation *w)
     }
 }
 
-/* ---- ends ---- */
+/* ---- completion ---- */
 
 static struct incoming asker(const struct confirmation *w)
 {
@@ -287,7 +288,7 @@ static void drop(struct confirms *c, uint32_t index)
     c->items[index] = c->items[--c->count];
 }
 
-/* Returns how many there are. */
+/* Appends the names of the members that have not confirmed, and returns their number. */
 static uint32_t say_missing(const struct context *c, struct confirmation *w, struct buf *out)
 {
     uint32_t missing = 0;
@@ -311,8 +312,8 @@ static uint32_t say_missing(const struct context *c, struct confirmation *w, str
     return missing;
 }
 
-/* `all` does not wait for hosts that count as dead, but one that is only cut off goes on without the change: where the
- * answer is a sentence, it names them. */
+/* `all` does not wait for hosts that are considered dead, but such a host may only be partitioned, and keep running
+ * without the change. Lists these hosts in a `done` response. */
 static void name_the_absent(const struct context *c, struct confirmation *w)
 {
     struct buf missing = {0};
@@ -392,7 +393,7 @@ kith_time confirm_settle(struct context *c, struct turn *t)
 
 #define REPORT_TIME (500 * KITH_MS)
 
-/* Ends early enough for the report of who is missing to reach the client. */
+/* Returns a timeout that leaves time for the list of missing hosts to reach the client. */
 static kith_time time_of(const struct incoming *in)
 {
     uint64_t ms = in->envelope->deadline_ms;
@@ -476,7 +477,7 @@ void confirm_receive(struct turn *t, const struct incoming *in)
 
         good = r == STATE_DONE || r == STATE_OLD || r == STATE_FROZEN;
     }
-    if (good) { /* whoever cannot take it in says nothing: the one that asks names it */
+    if (good) { /* On failure send nothing, so that the sender reports this host as missing. */
         confirmed_encode(&out, &(struct confirmed){0});
         turn_reply(t, in, WIRE_CONFIRMED, buf_bytes(&out),
                    request.durable ? state_unstored(t->state) : 0);

@@ -29,12 +29,12 @@
 #define CONFIRM_PARTS  64u
 #define CONFIRM_WINDOW 64u
 #define CONFIRM_RETRY  (500 * KITH_MS)
-#define CONFIRM_TIME   (4 * KITH_SEC) /* when the client names none */
+#define CONFIRM_TIME   (4 * KITH_SEC) /* Used if the client sets no timeout. */
 
 struct context;
 struct confirmation;
 
-struct confirms { /* a zeroed one is valid and empty */
+struct confirms { /* A zeroed struct is valid and empty. */
     struct confirmation *items[CONFIRMS_MAX];
     uint32_t count;
     uint64_t last;
@@ -42,7 +42,7 @@ struct confirms { /* a zeroed one is valid and empty */
 
 void confirms_deinit(struct confirms *c);
 
-/* What a command wrote, gathered while it is carried out. A zeroed one is valid and empty. */
+/* Copies of the records that a command wrote. A zeroed struct is valid and empty. */
 struct confirm_rows {
     struct arena mem;
     struct bytes *records;
@@ -50,30 +50,31 @@ struct confirm_rows {
 };
 
 void confirm_rows_deinit(struct confirm_rows *r);
-/* The row as it is held now, a tombstone too. Rows that are not there are left out. */
+/* Adds the current row or tombstone with this key, if there is one. */
 void confirm_row(struct confirm_rows *r, const struct turn *t, enum table_id table,
                  struct bytes key);
 
-/* All rows whose keys begin so, tombstones too. Not for tables whose rows are signed. */
+/* Adds all rows and tombstones with this key prefix. Not for tables whose rows are signed. */
 void confirm_prefix(struct confirm_rows *r, const struct turn *t, enum table_id table,
                     struct bytes prefix);
-/* Every row that was written here and has not been sent or gathered yet: all effects of the present command. */
+/* Adds every local write that has not been broadcast or added yet. This covers all writes of the current command. */
 void confirm_unpushed(struct confirm_rows *r, const struct turn *t);
 
-/* Answers the request with this, as soon as `ack` is true of the rows; or with `failed`. */
+/* Sends `payload` as the response once the rows are confirmed as `ack` requires, or else sends `failed`. */
 void confirm_answer(struct context *c, struct turn *t, const struct incoming *in,
                     const struct ack *ack, const struct confirm_rows *rows, enum wire_kind kind,
                     struct bytes payload);
 
-/* Sends them straight to the members, CONFIRM_WINDOW at most, and waits for nobody: for what has to be known although
- * this peer ends in a moment. */
+/* Sends the rows directly to at most CONFIRM_WINDOW members, without waiting for confirmation. For changes that must
+ * spread although this host is about to exit. */
 void confirm_tell(struct context *c, struct turn *t, const struct confirm_rows *rows);
 
-/* Messages between peers: `confirm_ask` and `confirmed`. */
+/* Handle the peer messages `confirm_ask` and `confirmed`, respectively. */
 void confirm_receive(struct turn *t, const struct incoming *in);
 void confirm_received(struct context *c, struct turn *t, const struct incoming *in);
 
-/* Asks those who have not answered, gives up what is late. Returns when to come again. */
+/* Completes confirmed commands, fails those that timed out, and sends the rows of the others where due. Returns the
+ * time of the next call. */
 kith_time confirm_settle(struct context *c, struct turn *t);
 
 #endif

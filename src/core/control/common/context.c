@@ -3,7 +3,7 @@
 #include "core/control/common/service_events.h"
 #include "lib/base/mem.h"
 
-/* What is less any clock does by itself in some minutes. */
+/* Smaller differences arise from normal drift within minutes. */
 #define CLOCK_MOVED (100 * KITH_MS)
 
 #define HALT_KEY "halt"
@@ -53,7 +53,7 @@ static void note_end(struct ends *e, const struct catalog *c)
     e->instance[e->count++] = *instance_id(i);
 }
 
-/* Other services may rest than did (catalog/realm_rows.h): all are read again. */
+/* A realm row can change which services are on standby (catalog/realm_rows.h), so all services are reloaded. */
 static void take_realm(struct context *c, struct turn *t)
 {
     struct service *s;

@@ -11,13 +11,13 @@
 
 /* After `kith drain`, a host gets only the services that run on every host, or that have their data there. */
 
-struct drains { /* a zeroed one is valid and empty */
+struct drains { /* A zeroed struct is valid and empty. */
     struct ulid *items;
     uint32_t count;
 };
 
 void drains_deinit(struct drains *d);
-/* True: that is news. */
+/* Returns true if the set changed. */
 bool drains_set(struct drains *d, const struct ulid *node, bool on);
 bool drains_has(const struct drains *d, const struct ulid *node);
 
@@ -25,23 +25,23 @@ bool drains_has(const struct drains *d, const struct ulid *node);
 
 /* Hosts with too many failures (healing/healing.h). They get new work only if no other host can take it. */
 
-#define RESTS_REMEMBERED KITH_HOUR /* that a person ended it */
+#define RESTS_REMEMBERED KITH_HOUR /* How long a user's lifting of a quarantine is remembered. */
 
 struct rest {
     struct ulid node;
     int64_t until_ms;
-    bool ended; /* by a person, then */
+    bool ended; /* A user lifted the quarantine at until_ms. */
 };
 
-struct rests { /* a zeroed one is valid and empty */
+struct rests { /* A zeroed struct is valid and empty. */
     struct rest *items;
     uint32_t count;
 };
 
 void rests_deinit(struct rests *r);
-/* This row changed, or is there at start; others are ignored. */
+/* Handles a row that changed or was loaded at startup. Ignores keys that are not quarantine rows. */
 void rests_row(struct rests *r, const struct state *state, struct bytes key);
-/* When a person had it used again, though it was to rest; 0: nobody did. */
+/* Returns when a user lifted the host's quarantine, or 0. */
 int64_t rests_ended(const struct rests *r, const struct ulid *node);
 bool rests_has(const struct rests *r, const struct ulid *node, int64_t now_ms);
 

@@ -7,20 +7,20 @@
 
 enum data_lock_mode {
     DATA_LOCK_NONE,
-    DATA_LOCK_CAPTURE, /* no writer starts */
-    DATA_LOCK_REPLACE, /* every user stops */
+    DATA_LOCK_CAPTURE, /* No instance that writes the data may start. */
+    DATA_LOCK_REPLACE, /* Every instance that uses the data must stop. */
 };
 
-struct data_lock { /* a zeroed one locks nothing */
+struct data_lock { /* A zeroed struct locks nothing. */
     enum data_lock_mode mode;
     struct ulid service;
     struct slot slot;
-    bool has_directory; /* the slot's data directory is among them */
+    bool has_directory; /* The slot's data directory is locked too. */
     struct ulid volumes[BACKUP_VOLUMES_MAX];
     uint32_t volumes_n;
-    bool
-        labelled; /* a rollback: the data's label keeps the service from starting on an older copy */
-    struct ulid set; /* or all volumes of this copy set */
+    /* For a rollback: the data's label keeps the service from starting on an older copy. */
+    bool labelled;
+    struct ulid set; /* Alternatively, locks all volumes of this copy set. */
 };
 
 #endif

@@ -9,9 +9,9 @@
 #include "lib/base/bytes.h"
 
 struct hostaddr {
-    char *reach; /* others are told so */
+    char *reach; /* The address that other hosts use. */
     char *bind;  /* ${addr}; may be a wildcard */
-    char *name;  /* of the machine; may be empty */
+    char *name;  /* The host name; may be empty. */
     struct bytes *interfaces;
     uint32_t interfaces_n;
 };
@@ -19,9 +19,9 @@ struct hostaddr {
 void hostaddr_start(struct hostaddr *h, const struct event_start *start);
 void hostaddr_deinit(struct hostaddr *h);
 
-/* This host has that address. What the loopback has is not listed, and is always there. */
+/* Whether this host has the address. Loopback addresses always count, although `interfaces` omits them. */
 bool hostaddr_has(const struct hostaddr *h, struct bytes address);
-/* Where this host itself reaches what binds `bind`: a wildcard is nothing to connect to. */
+/* Returns the address for connecting to local services: `bind`, or the loopback address if that is a wildcard. */
 struct bytes hostaddr_here(const struct hostaddr *h);
 
 #endif

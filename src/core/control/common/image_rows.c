@@ -81,7 +81,7 @@ void image_rows_write(struct context *c, struct turn *t, const struct image_inve
         struct image_row image = inventory->images[k];
         struct bytes key = key_of(keys + k * KEY_BYTES, &c->self, image.reference);
 
-        do { /* the volumes only serve a warning */
+        do { /* Drop volumes until the row fits; they are only used for a warning. */
             buf_reset(&value);
             image_row_encode(&value, &image);
             image.volumes_n /= 2;

@@ -6,7 +6,7 @@
 
 bool image_rows_has(const struct state *state, const struct ulid *node, struct bytes reference);
 
-/* The row of any host; false: none has the image. *ret points into mem. */
+/* Decodes any host's row for the image into mem. Returns false if no host has the image. */
 bool image_rows_find(const struct catalog *c, const struct turn *t, struct bytes reference,
                      struct image_row *ret, struct arena *mem);
 

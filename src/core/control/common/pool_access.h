@@ -4,11 +4,11 @@
 #include "lib/base/buf.h"
 #include "lib/base/time.h"
 
-struct pool_access { /* a zeroed one allows nothing */
-    struct buf open; /* of struct ulid: the generations that are mounted and linked */
-    kith_time
-        until_us;   /* the end of its write lease, as turn.boot_us; 0: this daemon has had none */
-    uint64_t fence; /* of that lease */
+struct pool_access { /* A zeroed struct allows nothing. */
+    struct buf open; /* Array of struct ulid: the generations that are mounted and linked. */
+    /* Expiry of the write lease, on the clock of turn.boot_us; 0 if this daemon has had none. */
+    kith_time until_us;
+    uint64_t fence; /* The lease's fencing token. */
 };
 
 #endif

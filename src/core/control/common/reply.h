@@ -3,18 +3,18 @@
 /* Sends responses that are more than a line of text, immediately or in a later step. */
 #include "core/state/turn.h"
 
-/* Sends it, unless it is too large for a frame: then the answer says how to ask for less. */
+/* Sends a response. If it does not fit into a frame, sends an error that suggests a narrower request. */
 void reply_send(struct turn *t, const struct incoming *in, enum wire_kind kind,
                 const struct buf *payload);
-/* To who asked, or to the peer that handed the question on for a client of its own. */
+/* Responds to a client or, if `forwarded`, to the peer that forwarded the client's request. */
 void reply_either(struct turn *t, uint64_t route, uint64_t correlation, bool forwarded,
                   enum wire_kind kind, const struct buf *payload);
-/* The request cannot be read. */
+/* Fails a request that cannot be decoded. */
 void reply_bad(struct turn *t, const struct incoming *in, const struct wire_error *err);
 
 /* ---- deferred responses ---- */
 
-/* A client that is answered in a later step. */
+/* A client that gets its response in a later step. */
 
 struct waiter {
     uint64_t route, correlation;
@@ -28,7 +28,7 @@ static inline struct waiter waiter_of(const struct incoming *in)
 void waiter_fail(const struct waiter *w, struct turn *t, enum fail_code code, struct bytes why);
 void waiter_answer(const struct waiter *w, struct turn *t, enum wire_kind kind,
                    struct bytes payload);
-/* These answers wait until what was written so far is on disk. */
+/* These two respond only after all writes so far are on disk. */
 void waiter_answer_stored(const struct waiter *w, struct turn *t, enum wire_kind kind,
                           struct bytes payload);
 void waiter_done(const struct waiter *w, struct turn *t, struct bytes text);

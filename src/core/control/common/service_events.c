@@ -17,7 +17,7 @@ static bool is_snapshot(const struct turn *t)
     return t->changed > SERVICE_EVENTS_BURST;
 }
 
-/* instance-running and so on; the names are the wire's own. */
+/* Events such as instance-running, named after the wire enum. */
 static void service_events_instance(struct context *c, struct turn *t, const struct instance *now)
 {
     struct buf what = {0};
@@ -48,7 +48,8 @@ static void service_events_placement(struct context *c, struct turn *t, const st
     const struct service *s = catalog_get(&c->catalog, &service);
     const struct placement *held = s ? catalog_placement(s, &slot) : NULL;
 
-    if ((s && s->job) || (held && held->hash == p->hash)) { /* written here, and told already */
+    /* An identical row was written locally and is already reported. */
+    if ((s && s->job) || (held && held->hash == p->hash)) {
         placement_free(p);
         return;
     }
@@ -72,7 +73,7 @@ static bool applied_other(const struct service *was, const struct ulid *spec)
     return !ulid_equal(&applied, spec);
 }
 
-/* The catalog takes in all there is of a service when any of its rows changes: so does this. */
+/* The catalog reloads a whole service when any of its rows changes, so the service row is compared each time. */
 static void service_events_service(struct context *c, struct turn *t, struct bytes key)
 {
     struct service_row now;
@@ -105,7 +106,7 @@ static void service_events_service(struct context *c, struct turn *t, struct byt
     arena_deinit(&mem);
 }
 
-/* Its host tells why it does not get healthy. */
+/* Whether a starting instance reports failures. */
 static bool is_failing(const struct instance *i)
 {
     struct arena mem = {0};
@@ -125,7 +126,7 @@ void service_events_taken(struct context *c, struct turn *t)
     service_events_instance(c, t, i);
 }
 
-/* The version that is to run until now is bad. */
+/* Reports a rollback when the current version is marked bad. */
 static void service_events_version(struct context *c, struct turn *t, const struct row *row)
 {
     struct version_row says;

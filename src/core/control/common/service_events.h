@@ -11,9 +11,9 @@
 
 #define SERVICE_EVENTS_BURST 100u
 
-/* Before the catalog takes the row in: what it said until now is still there. */
+/* Call before the catalog applies the row, while it still has the previous value. */
 void service_events_row(struct context *c, struct turn *t, const struct row *row);
-/* Rows of instances, which are many, are reported when the catalog has taken them in. */
+/* Call after the catalog has applied a row. Reports changes of instances, the most numerous rows. */
 void service_events_taken(struct context *c, struct turn *t);
 
 #endif

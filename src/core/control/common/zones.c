@@ -26,7 +26,7 @@ static struct zone *find(const struct zones *z, struct bytes name)
 
 static struct zone *add(struct zones *z, struct bytes name)
 {
-    if (z->count == ZONES_MAX) { /* the first has been here for longest */
+    if (z->count == ZONES_MAX) { /* Evict the first entry. */
         drop(&z->items[0]);
         z->items[0] = z->items[--z->count];
     }
@@ -67,7 +67,7 @@ void zones_read(struct zones *z, struct turn *t, const struct event_zone_read *e
             "this host has no time zone " BYTES_FMT
             ": jobs that use it wait until another host schedules them (is tzdata installed?)",
             BYTES_ARG(e->name));
-    if (tz) { /* else what was known is better than nothing */
+    if (tz) { /* If a refresh fails, keep the old rules. */
         tz_free(zone->tz);
         zone->tz = tz;
     }

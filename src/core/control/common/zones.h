@@ -2,22 +2,22 @@
 #define KITH_CONTROL_ZONES_H
 /*
  * A cache of the time zones that jobs use, from this host's tzdata. A zone is read on first use, and again after
- * ZONES_AGAIN, since time zone rules change. Unused zones are not kept.
+ * ZONES_REFRESH, since time zone rules change.
  */
 #include "core/state/turn.h"
 #include "lib/calendar/tz.h"
 
 #define ZONES_AGAIN KITH_HOUR
-#define ZONES_MAX   64u /* more are read each time anew */
+#define ZONES_MAX   64u /* Beyond this, zones are evicted and must be read again. */
 
 struct zone {
     struct bytes name; /* owned */
-    struct tz *tz;     /* NULL: not read yet, or not there */
-    bool known;        /* it was read, or is not there */
+    struct tz *tz;     /* NULL if not loaded yet, or if the zone does not exist. */
+    bool known;        /* A read has completed, successfully or not. */
     kith_time asked_us;
 };
 
-struct zones { /* a zeroed one is valid and empty */
+struct zones { /* A zeroed struct is valid and empty. */
     struct zone *items;
     uint32_t count;
 };
@@ -26,11 +26,11 @@ void zones_deinit(struct zones *z);
 
 enum zones_answer {
     ZONES_KNOWN,
-    ZONES_ASKED, /* the turn after its answer will know it */
+    ZONES_ASKED, /* A read is in progress; retry in a later turn. */
     ZONES_NONE,  /* this host has no such zone */
 };
 
-/* *ret: borrowed for this turn; NULL for UTC, which no name stands for. */
+/* *ret is valid for this turn. An empty name means UTC, for which *ret is NULL. */
 enum zones_answer zones_get(struct zones *z, struct turn *t, struct bytes name,
                             const struct tz **ret);
 void zones_read(struct zones *z, struct turn *t, const struct event_zone_read *e);

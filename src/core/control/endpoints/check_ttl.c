@@ -10,11 +10,11 @@
 
 struct check_ttl_entry {
     TREE_ENTRY(check_ttl_entry) by_id, by_time;
-    kith_time at_us; /* KITH_NEVER: it is not among the times */
+    kith_time at_us; /* KITH_NEVER if the entry is not in `times`. */
     struct ulid registration;
-    uint32_t within_ms; /* what at_us was reckoned with */
+    uint32_t within_ms; /* The TTL or reap time from which at_us was computed. */
     bool critical;
-    struct bytes id; /* behind it */
+    struct bytes id; /* Stored right after the struct. */
 };
 
 static inline int compare_ids(const struct check_ttl_entry *a, const struct check_ttl_entry *b)
@@ -85,9 +85,9 @@ void check_ttl_deinit(struct check_ttl *r)
     *r = (struct check_ttl){0};
 }
 
-/* ---- what is held ---- */
+/* ---- tracking registrations ---- */
 
-/* Somebody says how it does, or the peer finds out. */
+/* Whether a client reports the check's result or this host runs the check. */
 static bool is_watched(const struct endpoint_check *check)
 {
     return check->ttl_ms || check->plan;
@@ -154,9 +154,9 @@ const struct ulid *check_ttl_find(const struct endpoint_set *ep, struct bytes id
     return e ? &e->registration : NULL;
 }
 
-/* ---- time ---- */
+/* ---- expiry ---- */
 
-/* Of the checks of a host nothing is the name. */
+/* The registration that holds a host's checks has no name. */
 static struct bytes called(const struct registration_row *row)
 {
     return row->name.len ? row->name : bytes_str("the host");
@@ -191,7 +191,7 @@ static void call_critical(struct endpoint_set *ep, struct context *c, struct tur
     (void)registrations_rewrite(ep, c, t, r, row);
 }
 
-/* What cannot be written now (the clock is ahead) is tried again after as long a time. */
+/* Rearms the timer first, so that a failed write (the clock is ahead) is retried after the same timeout. */
 static void lapse(struct endpoint_set *ep, struct context *c, struct turn *t,
                   struct check_ttl_entry *e)
 {

@@ -19,25 +19,25 @@ struct endpoint_set;
 TREE_HEAD(check_ttl_ids, check_ttl_entry);
 TREE_HEAD(check_ttl_times, check_ttl_entry);
 
-struct check_ttl { /* a zeroed one is valid and empty */
+struct check_ttl { /* A zeroed struct is valid and empty. */
     struct check_ttl_ids ids;
-    struct check_ttl_times times; /* those that are due at some time */
+    struct check_ttl_times times; /* The entries that have a deadline. */
 };
 
 void check_ttl_deinit(struct check_ttl *r);
 
-/* One of this peer's registrations has these checks in place of those; either may be NULL: it has none. What is not new
- * keeps its time. */
+/* Updates the timers after a local registration changed from `was` to `now`. Either may be NULL. Unchanged checks
+ * keep their deadlines. */
 void check_ttl_take(struct endpoint_set *ep, struct context *c, const struct turn *t,
                     const struct ulid *registration, const struct registration_row *was,
                     const struct registration_row *is);
-/* The check was reported, or registered once more: its TTL begins again, unless it is critical. */
+/* Restarts the TTL of a check that was reported or registered again, unless it is critical. */
 void check_ttl_renew(struct endpoint_set *ep, struct context *c, const struct turn *t,
                      const struct endpoint_check *check);
-/* Whose check it is; NULL: there is none of that ID in a list. */
+/* Returns the registration that has a tracked check with this ID, or NULL. */
 const struct ulid *check_ttl_find(const struct endpoint_set *ep, struct bytes id);
 
-/* Does what is due. Returns when the next is. */
+/* Handles expired timers. Returns the next deadline. */
 kith_time check_ttl_settle(struct endpoint_set *ep, struct context *c, struct turn *t);
 
 #endif

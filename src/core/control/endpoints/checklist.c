@@ -58,7 +58,7 @@ void checklist_keep(struct checklist *list, const struct checklist *was, bool al
 
 /* ---- rows ---- */
 
-/* Rows of former versions have the name of a check that was registered by itself in their meta. */
+/* Earlier versions stored the ID of a separately registered check in the row's meta. */
 static struct bytes named_in_meta(const struct registration_row *row)
 {
     for (uint32_t i = 0; i < row->meta_n; i++) {
@@ -97,7 +97,7 @@ struct checklist checklist_of(const struct registration_row *row, struct arena *
     return list;
 }
 
-/* The first of the worst; NULL: there is none. */
+/* Returns the first check with the worst health, or NULL if the list is empty. */
 static const struct endpoint_check *worst_of(const struct checklist *list)
 {
     const struct endpoint_check *worst = NULL;
@@ -109,7 +109,7 @@ static const struct endpoint_check *worst_of(const struct checklist *list)
     return worst;
 }
 
-/* The only one, of which the row's own fields say all; or NULL. */
+/* Returns the only check if the row's scalar fields can represent it; otherwise NULL. */
 static const struct endpoint_check *plain_one(const struct registration_row *row,
                                               const struct checklist *list, struct arena *mem)
 {
@@ -139,7 +139,7 @@ void checklist_put(struct registration_row *row, const struct checklist *list, s
     const struct endpoint_check *worst = worst_of(list), *plain = plain_one(row, list, mem);
     bool timed = plain && (row->keep || plain->ttl_ms || plain->reap_ms);
 
-    if (row->keep || timed) { /* else the TTL is the registration's own */
+    if (row->keep || timed) { /* Otherwise the TTL belongs to the registration itself. */
         row->ttl_ms = timed ? plain->ttl_ms : 0;
         row->reap_ms = timed ? plain->reap_ms : 0;
     }

@@ -13,28 +13,29 @@
 
 #define CHECKLIST_MAX  ((uint32_t)REGISTRATION_ROW_CHECKS_MAX_ITEMS)
 #define CHECKLIST_FULL "a registration has up to 16 checks"
-#define CHECKLIST_OWN                                                                              \
-    "service:" /* before the registration's name: the ID of its own check, as in Consul */
+/* This prefix and the registration's name form the ID of its own check, as in Consul. */
+#define CHECKLIST_OWN "service:"
 
 struct checklist {
-    struct endpoint_check *items; /* room for CHECKLIST_MAX; IDs differ */
+    struct endpoint_check *items; /* Capacity CHECKLIST_MAX; IDs are unique. */
     uint32_t n;
 };
 
-/* What the registration's own check is called. */
+/* Returns the ID of the registration's own check. */
 struct bytes checklist_own_id(struct bytes name, struct arena *mem);
 
-/* What the row's own fields tell is all; nearly every one is so. */
+/* Whether the row's scalar fields describe its check completely, which is the common case. */
 bool checklist_is_plain(const struct registration_row *row);
 struct checklist checklist_of(const struct registration_row *row, struct arena *mem);
-/* NULL: there is none of that ID. */
+/* Returns NULL if no check has that ID. */
 struct endpoint_check *checklist_find(const struct checklist *list, struct bytes id);
-/* In place of the one of its ID, or behind all. NULL: the list is full. */
+/* Replaces the check with the same ID, or appends it. Returns NULL if the list is full. */
 struct endpoint_check *checklist_add(struct checklist *list, const struct endpoint_check *check);
-void checklist_remove(struct checklist *list, struct bytes id); /* if there is one */
-/* What was reported of those in both lists lasts, of checks without a TTL only when `all` is. */
+void checklist_remove(struct checklist *list, struct bytes id); /* Ignores an unknown ID. */
+/* Copies health and output from the checks in `was` that have the same IDs. Skips checks with neither TTL nor plan,
+ * unless `all` is set. */
 void checklist_keep(struct checklist *list, const struct checklist *was, bool all);
-/* The row has these checks and no others. The list is the row's from then on. */
+/* Replaces the row's checks. The row then points to the list's items. */
 void checklist_put(struct registration_row *row, const struct checklist *list, struct arena *mem);
 
 #endif

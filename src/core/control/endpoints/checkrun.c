@@ -15,15 +15,15 @@
 
 struct checkrun_entry {
     TREE_ENTRY(checkrun_entry) by_id, by_time;
-    kith_time
-        at_us; /* when it is run next, or its answer is lost; KITH_NEVER: it is not among the times */
-    kith_time due_us; /* when it was to be run last */
+    /* The next run, or when the pending result counts as lost. KITH_NEVER if not in `times`. */
+    kith_time at_us;
+    kith_time due_us; /* Scheduled time of the last run. */
     kith_time said_us;
-    uint64_t number;              /* of the answer that is waited for; 0: none */
-    uint32_t every_ms, good, bad; /* in a row */
+    uint64_t number;              /* Sequence number of the pending run, or 0. */
+    uint32_t every_ms, good, bad; /* The counts are of consecutive results. */
     bool alias;
     struct ulid registration;
-    struct bytes id; /* behind it */
+    struct bytes id; /* Stored right after the struct. */
 };
 
 static inline int compare_ids(const struct checkrun_entry *a, const struct checkrun_entry *b)
@@ -82,7 +82,7 @@ void checkrun_deinit(struct checkrun *r)
     *r = (struct checkrun){0};
 }
 
-/* ---- what is held ---- */
+/* ---- tracking registrations ---- */
 
 static const struct check_plan *plan_in(const struct registration_row *row, struct bytes id)
 {
@@ -135,7 +135,7 @@ static bool same_plan(const struct check_plan *a, const struct check_plan *b)
     return same;
 }
 
-/* One that says something else is run at once. */
+/* A check whose plan changed runs immediately. */
 static void take_one(struct endpoint_set *ep, struct context *c, const struct turn *t,
                      const struct ulid *registration, const struct endpoint_check *check,
                      const struct registration_row *was)
@@ -172,9 +172,9 @@ void checkrun_look(struct endpoint_set *ep, struct context *c)
     c->dirty = c->dirty || ep->run.look;
 }
 
-/* ---- which may be run ---- */
+/* ---- permitted checks ---- */
 
-/* This host has it, whatever it is called. */
+/* Whether `host` is an address or the name of this host. */
 static bool is_here(const struct context *c, struct bytes host)
 {
     struct bytes name = node_name(&c->catalog, &c->self);
@@ -204,7 +204,7 @@ const char *checkrun_refusal(const struct endpoint_set *ep, const struct context
     return "a check must target the service's own host; other targets need kithd --check-other-hosts on this host";
 }
 
-/* ---- what was found ---- */
+/* ---- results ---- */
 
 static void say(struct endpoint_set *ep, struct context *c, struct turn *t,
                 struct checkrun_entry *e, enum endpoint_health health, struct bytes text)
@@ -242,7 +242,7 @@ static uint32_t threshold(uint32_t n)
     return n ? n : 1;
 }
 
-/* A warning is a good answer, as in Consul. */
+/* A warning counts as a success, as in Consul. */
 static void count(struct endpoint_set *ep, struct context *c, struct turn *t,
                   struct checkrun_entry *e, const struct check_plan *plan,
                   const struct event_checked *found)
@@ -258,7 +258,7 @@ static void count(struct endpoint_set *ep, struct context *c, struct turn *t,
         say(ep, c, t, e, ENDPOINT_HEALTH_CRITICAL, found->text);
 }
 
-/* When it is due after this; what was missed is not made up for. */
+/* Returns the time of the next run. Missed runs are skipped. */
 static kith_time next_time(const struct checkrun_entry *e, kith_time now_us)
 {
     kith_time next_us = e->due_us + e->every_ms * KITH_MS;
@@ -294,7 +294,7 @@ bool checkrun_checked(struct endpoint_set *ep, struct context *c, struct turn *t
 
 /* ---- aliases ---- */
 
-/* The registration, or the host alone when there is none to be named; and how it does. */
+/* Returns the health of the aliased registration and its host, or only of the host if the plan has no target. */
 static enum endpoint_health health_of(struct endpoint_set *ep, struct context *c,
                                       const struct turn *t, const struct check_plan *plan,
                                       const char **ret_text)
@@ -351,10 +351,11 @@ static void run(struct endpoint_set *ep, struct context *c, struct turn *t,
     const char *why = checkrun_refusal(ep, c, plan, row->addr);
     kith_time timeout_us = plan->timeout_ms ? plan->timeout_ms * KITH_MS : CHECKRUN_TIMEOUT;
 
-    bool host = ulid_is_zero(&e->registration); /* zero is what lost.h asks by */
+    /* Host checks use the node id, because lost.h uses the zero id. */
+    bool host = ulid_is_zero(&e->registration);
 
     e->due_us = e->at_us;
-    if (why) { /* the daemon was started again, with less */
+    if (why) { /* The daemon was restarted with stricter flags. */
         set_time(ep, c, e, next_time(e, t->now_us));
         say(ep, c, t, e, ENDPOINT_HEALTH_CRITICAL, bytes_str(why));
         return;
@@ -387,7 +388,7 @@ static void look(struct endpoint_set *ep, struct context *c, struct turn *t,
         enum endpoint_health health = health_of(ep, c, t, plan, &text);
 
         say(ep, c, t, e, health, bytes_str(text));
-    } else if (e->number) { /* its answer got lost */
+    } else if (e->number) { /* The result was lost. */
         e->number = 0;
         set_time(ep, c, e, next_time(e, t->now_us));
         count(ep, c, t, e, plan, &(struct event_checked){.text = bytes_str("no response")});

@@ -20,11 +20,12 @@
 #include "lib/base/arena.h"
 #include "lib/base/tree.h"
 
-#define CHECKRUN_EVERY    (10 * KITH_SEC) /* where a plan says nothing; as Consul, like the next two */
+/* Default interval. This and the next two values are Consul's. */
+#define CHECKRUN_EVERY    (10 * KITH_SEC)
 #define CHECKRUN_TIMEOUT  (10 * KITH_SEC)
 #define CHECKRUN_SAY      (5 * KITH_MIN)
-#define CHECKRUN_EVERY_MS 1000u          /* more often nothing is checked */
-#define CHECKRUN_LOST     (5 * KITH_SEC) /* beyond the time-out: the answer will not come any more */
+#define CHECKRUN_EVERY_MS 1000u
+#define CHECKRUN_LOST     (5 * KITH_SEC) /* After the timeout plus this, the result counts as lost. */
 
 struct checkrun_entry;
 struct context;
@@ -33,32 +34,32 @@ struct endpoint_set;
 TREE_HEAD(checkrun_ids, checkrun_entry);
 TREE_HEAD(checkrun_times, checkrun_entry);
 
-struct checkrun { /* a zeroed one is valid and empty */
+struct checkrun { /* A zeroed struct is valid and empty. */
     struct checkrun_ids ids;
     struct checkrun_times times;
-    uint64_t last;    /* number of the last one that was run */
-    uint32_t aliases; /* how many of them are such */
-    bool look;        /* something that an alias may name has changed */
+    uint64_t last;    /* Sequence number of the last run. */
+    uint32_t aliases; /* Number of alias checks. */
+    bool look;        /* The target of an alias may have changed. */
     bool scripts, other_hosts;
 };
 
 void checkrun_deinit(struct checkrun *r);
 
-/* Why this peer does not run it for a registration at this address; NULL: it does. */
+/* Returns why this host refuses to run the check for a registration at `addr`, or NULL. */
 const char *checkrun_refusal(const struct endpoint_set *ep, const struct context *c,
                              const struct check_plan *plan, struct bytes addr);
 
-/* One of this peer's registrations has these checks in place of those; either may be NULL. What is not new keeps its
- * time. */
+/* Updates the schedule after a local registration changed from `was` to `now`. Either may be NULL. Unchanged checks
+ * keep their schedule. */
 void checkrun_take(struct endpoint_set *ep, struct context *c, const struct turn *t,
                    const struct ulid *registration, const struct registration_row *was,
                    const struct registration_row *is);
-/* A registration or a member has changed, anywhere. */
+/* Call when any registration or member has changed. */
 void checkrun_look(struct endpoint_set *ep, struct context *c);
-/* An answer. False: it is not about one of these. */
+/* Handles a check result. Returns false if the result is not for this module. */
 bool checkrun_checked(struct endpoint_set *ep, struct context *c, struct turn *t,
                       const struct event_checked *e);
-/* Has run what is due. Returns when the next is. */
+/* Starts the checks that are due. Returns the next deadline. */
 kith_time checkrun_settle(struct endpoint_set *ep, struct context *c, struct turn *t);
 
 #endif

@@ -26,7 +26,7 @@ static bool is_one_of(uint8_t b, const char *these)
     return memchr(all.data, b, all.len) != NULL;
 }
 
-/* `with` is in small letters. */
+/* `prefix` must be in lower case. */
 static bool begins(struct bytes text, const char *with)
 {
     struct bytes all = bytes_str(with);
@@ -38,7 +38,7 @@ static bool begins(struct bytes text, const char *with)
     return text.len >= all.len;
 }
 
-/* Letters of a host's name, or of an address in brackets. */
+/* Validates a host name or, with `brackets`, an IPv6 address. */
 static bool is_host(struct bytes host, bool brackets)
 {
     for (size_t i = 0; i < host.len; i++) {
@@ -52,7 +52,7 @@ static bool is_host(struct bytes host, bool brackets)
     return host.len > 0 && !ipaddr_is_ambiguous(host);
 }
 
-/* Behind the host: nothing, or a port. */
+/* Parses the text after the host: empty, or ":PORT". */
 static bool read_port(struct bytes text, uint16_t *ret)
 {
     uint64_t port;

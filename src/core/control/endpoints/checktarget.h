@@ -12,12 +12,12 @@ struct checktarget {
     uint16_t port;     /* 0: not given */
 };
 
-/* 0; or 1, and *why says what to write instead. Borrowed from the plan. */
+/* Returns 0, or 1 with the expected format in *why. The result points into the plan. */
 int checktarget_read(struct checktarget *ret, const struct check_plan *plan, const char **why);
 
-bool checktarget_is_loopback(struct bytes host); /* "localhost", too */
-/* An address that means something else at each host, and at some a service that tells secrets: never a registration's
- * own. */
+bool checktarget_is_loopback(struct bytes host); /* Includes "localhost". */
+/* A link-local address differs in meaning between hosts, and may be a metadata service with secrets. It never counts
+ * as a registration's own address. */
 bool checktarget_is_link_local(struct bytes host);
 
 #endif

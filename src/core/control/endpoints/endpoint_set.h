@@ -11,16 +11,15 @@
 #include "core/control/endpoints/registration.h"
 #include "core/control/endpoints/relayed.h"
 
-struct endpoint_set {                   /* a zeroed one is valid and empty */
+struct endpoint_set {                   /* A zeroed struct is valid and empty. */
     struct registrations registrations; /* endpoints that Kith did not start */
-    kith_time
-        bereft_us; /* when those of lost peers are asked again, see orphaned_registrations.h */
+    kith_time bereft_us; /* Next probe of dead hosts' registrations (orphaned_registrations.h). */
     struct check_ttl roll;
-    struct checkrun run;            /* checks of these */
-    struct maintenance maintenance; /* what is not to be used */
-    struct lookups lookups;         /* what is told to applications */
-    struct failover failover;       /* others that answer in their place */
-    struct relayed relayed;         /* what the mesh has to do with other clusters */
+    struct checkrun run; /* Runs the checks of registrations. */
+    struct maintenance maintenance;
+    struct lookups lookups;   /* Publishes endpoints to applications. */
+    struct failover failover; /* Remote clusters that stand in for local services. */
+    struct relayed relayed;   /* Mesh routes to and from remote clusters. */
 };
 
 #endif

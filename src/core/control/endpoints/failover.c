@@ -9,12 +9,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define BUSY_PARTS 250u /* loads.h */
+#define BUSY_PARTS 250u /* The value for 100 % CPU in loads.h. */
 
 struct failing {
     struct bytes name;
     bool down, busy;
-    kith_time turns_us; /* the other state holds since then; 0: it does not */
+    /* Since when the condition for a state change has held; 0 if it does not. */
+    kith_time turns_us;
 };
 
 void failover_deinit(struct failover *f)
@@ -62,7 +63,7 @@ void failover_peers(struct failover *f, const struct failover_peer *list, uint32
         qsort(f->peers, n, sizeof(*f->peers), by_trip);
 }
 
-/* ---- which services ---- */
+/* ---- services with failover ---- */
 
 static struct failing *find(const struct failover *f, struct bytes name)
 {
@@ -109,7 +110,7 @@ static void read_files(struct failover *f, const struct context *c)
     f->read = true;
 }
 
-/* ---- how they do ---- */
+/* ---- health and load ---- */
 
 static bool is_well(const struct endpoint_set *ep, const struct context *c, struct bytes name)
 {
@@ -125,7 +126,7 @@ static bool is_well(const struct endpoint_set *ep, const struct context *c, stru
     return well;
 }
 
-/* Percent of the processors of those hosts that have healthy instances. */
+/* Returns the mean free CPU, in percent, of the hosts of the healthy instances. */
 static uint32_t free_of(const struct context *c, const struct turn *t, struct bytes name)
 {
     const struct service *s = catalog_find(&c->catalog, name);
@@ -147,7 +148,7 @@ static uint32_t free_of(const struct context *c, const struct turn *t, struct by
     return part < BUSY_PARTS ? 100 - 100 * part / BUSY_PARTS : 0;
 }
 
-/* `other`: it would be in the other state by what is seen now. True: it has been so for long enough. */
+/* Hysteresis: returns true once `condition` has held continuously for for_us. */
 static bool turns(struct failing *one, bool other, kith_time now_us, kith_time for_us)
 {
     if (!other)
@@ -160,7 +161,7 @@ static bool turns(struct failing *one, bool other, kith_time now_us, kith_time f
     return true;
 }
 
-/* Returns when to look again. */
+/* Returns the time of the next evaluation. */
 static kith_time judge(const struct endpoint_set *ep, const struct context *c, const struct turn *t,
                        struct failing *one)
 {
@@ -211,7 +212,7 @@ kith_time failover_settle(struct endpoint_set *ep, struct context *c, const stru
     return at_us;
 }
 
-/* ---- who answers ---- */
+/* ---- choosing a cluster ---- */
 
 static struct bytes name_at(struct bytes service, struct bytes bridge, struct arena *mem)
 {
@@ -219,7 +220,7 @@ static struct bytes name_at(struct bytes service, struct bytes bridge, struct ar
         arena_printf(mem, BYTES_FMT "@" BYTES_FMT, BYTES_ARG(service), BYTES_ARG(bridge)));
 }
 
-/* It has endpoints of that service, and `gives` percent of its processors free. */
+/* Whether the cluster has endpoints of the service, and at least min_free percent of its CPU free. */
 static bool can_answer(const struct turn *t, const struct failover_peer *peer, uint32_t gives,
                        struct bytes name, struct arena *mem)
 {
@@ -275,7 +276,7 @@ struct bytes failover_beside(const struct endpoint_set *ep, const struct context
     return peer ? name_at(service, peer->name, mem) : (struct bytes){0};
 }
 
-/* Those of the other cluster behind the own ones, each for half of what that has free. */
+/* Appends the remote endpoints, each weighted by half of the remote cluster's free CPU percentage. */
 static void add_beside(struct lookup_service *ret, const struct lookup_service *other,
                        uint32_t free, struct arena *mem)
 {
@@ -314,6 +315,6 @@ void failover_fill(const struct endpoint_set *ep, const struct context *c, const
     ret->endpoints_n = other.endpoints_n;
     ret->tags = other.tags;
     ret->tags_n = other.tags_n;
-    ret->meta = other.meta; /* which says whose they are */
+    ret->meta = other.meta; /* The meta names the remote cluster. */
     ret->meta_n = other.meta_n;
 }

@@ -2,14 +2,15 @@
 #define KITH_CONTROL_FAILOVER_H
 /*
  * Other clusters that serve in place of a service of this one (`failover:` in its file). Each host decides for its own
- * lookups:
+ * lookups. There are two triggers.
  *
- *   down   no local endpoint is healthy, or the service is stopped. The endpoints of the first cluster in the list that
- *          has any replace them, until a local one has been healthy for FAILOVER_BACK
- *   busy   with `when: busy`: the hosts of the local endpoints have had less than FAILOVER_FULL percent of their CPU
- *          free for FAILOVER_FULL_FOR. The endpoints of the first cluster with FAILOVER_GIVES percent free are added,
- *          each with half of that percentage as its weight, until the local hosts have had FAILOVER_CALM percent free
- *          for FAILOVER_CALM_FOR
+ * Down: no local endpoint is healthy, or the service is stopped. The endpoints of the first cluster in the list that
+ * has any replace the local ones, until a local endpoint has been healthy for FAILOVER_FAILBACK.
+ *
+ * Busy (with `when: busy`): the hosts of the local endpoints have had less than FAILOVER_FULL percent of their CPU free
+ * for FAILOVER_FULL_FOR. The endpoints of the first cluster with FAILOVER_REMOTE_FREE percent free are added, each with
+ * half of that cluster's free percentage as its weight, until the local hosts have had FAILOVER_CALM percent free for
+ * FAILOVER_CALM_FOR.
  *
  * Imported endpoints are never exported again (core/control/federation/exports.h), so they cannot form a cycle.
  */
@@ -22,48 +23,48 @@
 #define FAILOVER_CALM     25u
 #define FAILOVER_CALM_FOR (30 * KITH_SEC)
 #define FAILOVER_GIVES    20u
-#define FAILOVER_LOOK     (1 * KITH_SEC) /* at loads */
-#define FAILOVER_NEAR     "near"         /* in the list: the others, the nearest first */
+#define FAILOVER_LOOK     (1 * KITH_SEC) /* Between checks of the CPU load. */
+#define FAILOVER_NEAR     "near"         /* In the list, stands for all clusters, nearest first. */
 
 struct context;
 struct endpoint_set;
 struct failing;
 struct turn;
 
-struct failover_peer { /* another cluster */
-    struct bytes name; /* of its bridge */
-    uint32_t trip_us;  /* UINT32_MAX: not known */
-    uint32_t free;     /* percent, and one more; 0: not known */
+struct failover_peer { /* A remote cluster. */
+    struct bytes name; /* The name of its bridge. */
+    uint32_t trip_us;  /* UINT32_MAX if unknown. */
+    uint32_t free;     /* Free CPU in percent, plus 1; 0 if unknown. */
 };
 
-struct failover {     /* a zeroed one is valid and empty */
-    struct arena mem; /* of items and their names */
+struct failover {     /* A zeroed struct is valid and empty. */
+    struct arena mem; /* Holds `items` and their names. */
     struct failing *items;
     uint32_t count;
-    bool read;                   /* the services' files were */
-    struct arena others;         /* of peers */
+    bool read;                   /* `items` reflects the current specifications. */
+    struct arena others;         /* Holds `peers`. */
     struct failover_peer *peers; /* the nearest first */
     uint32_t peers_n;
-    bool news; /* of them */
+    bool news;
 };
 
 void failover_deinit(struct failover *f);
 
-/* The clusters that there are, in any order. */
+/* Sets the list of remote clusters, which may be in any order. */
 void failover_peers(struct failover *f, const struct failover_peer *list, uint32_t n);
-/* Returns when to come again. */
+/* Updates which services are down or busy. Returns the time of the next call. */
 kith_time failover_settle(struct endpoint_set *ep, struct context *c, const struct turn *t);
 
-/* SERVICE@CLUSTER that answers in the place of a service now; empty: none does. In mem. */
+/* Returns the SERVICE@CLUSTER that replaces a service that is down, in mem; empty if there is none. */
 struct bytes failover_instead(const struct endpoint_set *ep, const struct context *c,
                               const struct turn *t, struct bytes service, struct arena *mem);
-/* The same of one that is busy: it answers beside the service's own. */
+/* Likewise for a busy service, whose local endpoints stay in use. */
 struct bytes failover_beside(const struct endpoint_set *ep, const struct context *c,
                              const struct turn *t, struct bytes service, struct arena *mem);
-/* As failover_instead(), if the service were down. */
+/* Returns what failover_replacement() would if the service were down. */
 struct bytes failover_first(const struct endpoint_set *ep, const struct turn *t,
                             const struct service_spec *spec, struct arena *mem);
-/* What is borrowed is added to the service's own endpoints, or takes their place. */
+/* Replaces the endpoints in *ret with the remote ones if the service is down, or adds those if it is busy. */
 void failover_fill(const struct endpoint_set *ep, const struct context *c, const struct turn *t,
                    struct lookup_service *ret, struct arena *mem);
 

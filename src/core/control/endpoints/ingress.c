@@ -80,12 +80,13 @@ struct bytes ingress_problem(const struct state *state, const struct member *hos
     return note.text;
 }
 
-/* A write that fails is repeated by the next look. */
+/* A failed write is retried on the next tick. */
 static void put_note(struct context *c, struct turn *t, struct bytes key, struct bytes text)
 {
     struct buf value = {0};
 
-    if (members_feature(c->catalog.members) < FEATURE_BRIDGES) /* the table had one key before */
+    /* Older versions expect only one key in this table. */
+    if (members_feature(c->catalog.members) < FEATURE_BRIDGES)
         return;
     ingress_note_encode(&value, &(struct ingress_note){.text = text});
     (void)context_put(c, t, TABLE_ID_CLUSTER, key, buf_bytes(&value), /* major= */ 0);
@@ -167,14 +168,15 @@ void ingress_look(struct ingress *in, struct endpoint_set *ep, struct context *c
     if (!named && !listened)
         return;
     struct ingress_settings s = ingress_effective(t->state, &mem);
-    /* A host of an earlier release may have --ingress and cannot write the row. But its return closes no port. */
+    /* A host of an earlier release may have --ingress but cannot write the row, so the default does not apply yet.
+     * Ports that are already open stay open when such a host returns. */
     bool decided = listened || members_feature(members) >= FEATURE_INGRESS ||
                    ingress_stored(t->state, &mem).hosts_n;
     struct bytes bind = bytes_str(c->host.bind);
     struct effect_ingress e = {
         .listens = named &&
                    (in->flags || (decided && ingress_selects(&s, members_get(members, &c->self)))),
-        /* Several daemons may share one machine that way. */
+        /* Binding a specific loopback address lets several daemons share one machine. */
         .address = ipaddr_scope(bind) == IPADDR_LOOPBACK ? bind : (struct bytes){0},
         .http_port = s.http_port,
         .https_port = s.https_port,

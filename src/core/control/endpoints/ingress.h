@@ -12,34 +12,34 @@
  */
 #include "core/control/common/context.h"
 
-#define INGRESS_KEY     "ingress" /* in table cluster, as the next two */
+#define INGRESS_KEY     "ingress" /* This and the next two are keys in table cluster. */
 #define INGRESS_MANUAL  "ingress/manual"
-#define INGRESS_PROBLEM "ingress/problem/" /* and the node id */
+#define INGRESS_PROBLEM "ingress/problem/" /* Followed by the node id. */
 #define INGRESS_ALL     "all"
 #define INGRESS_NONE    "none"
-#define INGRESS_REPEAT  (5 * KITH_SEC) /* the mesh thread takes silence as a failure */
+#define INGRESS_REPEAT  (5 * KITH_SEC) /* Heartbeat: the mesh thread treats silence as a failure. */
 
 struct endpoint_set;
 
-struct ingress {   /* a zeroed one is valid */
+struct ingress {   /* A zeroed struct is valid. */
     bool upgraded; /* the previous run of this host had a release without the setting */
-    bool flags;    /* it has --ingress */
-    bool manual;   /* INGRESS_MANUAL is to be written */
+    bool flags;    /* The daemon was started with --ingress. */
+    bool manual;   /* This host must write INGRESS_MANUAL. */
     uint64_t sent_hash;
     kith_time sent_us;
 };
 
-/* After the stored rows were loaded. */
+/* Call after the stored rows are loaded. */
 void ingress_start(struct ingress *in, const struct context *c, bool flags);
-/* Once a second. `problem`: why a port cannot be opened here, or empty. Sets lookups.ingress. */
+/* Call once a second. `problem` is why a port cannot be opened here, or empty. Sets lookups.ingress. */
 void ingress_look(struct ingress *in, struct endpoint_set *ep, struct context *c, struct turn *t,
                   struct bytes problem);
 
-/* The settings as stored, and with their defaults. In mem. */
+/* Return the settings as stored, and with defaults filled in, respectively. Allocated in mem. */
 struct ingress_settings ingress_stored(const struct state *state, struct arena *mem);
 struct ingress_settings ingress_effective(const struct state *state, struct arena *mem);
 bool ingress_selects(const struct ingress_settings *s, const struct member *host);
-/* Why a live host does not listen; empty: it reports no problem. In mem. */
+/* Returns the problem that keeps a live host from listening, in mem; empty if it reports none. */
 struct bytes ingress_problem(const struct state *state, const struct member *host,
                              struct arena *mem);
 

@@ -46,7 +46,7 @@ void lookups_begin(struct endpoint_set *ep, struct context *c, const struct turn
         lookup_changes_member(&l->changes, &m->id);
 }
 
-/* Own host first, then in order of slot, as every peer lists them. */
+/* Local endpoints sort first. The others stay in slot order, which is the same on every host. */
 static uint32_t distance_us(const struct context *c, const struct ulid *node)
 {
     return ulid_equal(node, &c->self) ? 0 : LOOKUP_FAR;
@@ -62,7 +62,7 @@ static struct lookup_endpoint at_node(const struct context *c, const struct ulid
     };
 }
 
-/* It is as bad as its host. */
+/* An endpoint is no healthier than its host. */
 static void shade(const struct endpoint_set *ep, struct lookup_endpoint *e)
 {
     enum endpoint_health host = registrations_host_health(ep, &e->node);
@@ -74,7 +74,7 @@ static void shade(const struct endpoint_set *ep, struct lookup_endpoint *e)
     e->health = host;
 }
 
-/* One for each port, and one if there is none. Returns how many. */
+/* Adds one endpoint for each port, or a single one if there are no ports. Returns their number. */
 static uint32_t add_ports(const struct lookup_endpoint *one, const struct bound_port *ports,
                           uint32_t ports_n, struct lookup_endpoint *list)
 {
@@ -87,7 +87,7 @@ static uint32_t add_ports(const struct lookup_endpoint *one, const struct bound_
     return ports_n ? ports_n : 1;
 }
 
-/* What has it in hand can tell it from one that lost its lease. */
+/* Publishes the fencing token, so that clients can distinguish this instance from one that lost its lease. */
 static void add_fence(struct lookup_endpoint *one, const struct service_spec *spec, uint64_t fence,
                       struct arena *mem)
 {
@@ -105,7 +105,7 @@ static void add_fence(struct lookup_endpoint *one, const struct service_spec *sp
     one->meta_n = spec->meta_n + 1;
 }
 
-/* Other hosts hear of a change of its health sooner or later than this host's HAProxy does. */
+/* Whether a local instance is changing health, which other hosts and this host's HAProxy learn at different times. */
 static bool is_in_transition(const struct context *c, const struct instance *i)
 {
     return ulid_equal(instance_node(i), &c->self) &&
@@ -151,7 +151,7 @@ static uint32_t weight_of(const struct registration_row *says)
     return !text.len ? LOOKUP_WEIGHT : numbers[says->health == ENDPOINT_HEALTH_WARNING];
 }
 
-/* Of what is run only its kind is told: headers are secrets, at times. */
+/* Publishes only the kind of each check plan, because its headers may contain secrets. */
 static void hide_plans(struct checklist *checks, struct arena *mem)
 {
     for (uint32_t i = 0; i < checks->n; i++) {
@@ -196,7 +196,7 @@ static uint32_t add_registration(const struct endpoint_set *ep, const struct con
     return add_ports(&one, says->ports, says->ports_n, list);
 }
 
-struct near { /* an endpoint and where it stood: sorting keeps that order among equals */
+struct near { /* `number` is the original index, which makes the sort stable. */
     uint32_t distance_us, number;
 };
 
@@ -234,7 +234,7 @@ static uint32_t entries_of(uint32_t ports_n)
     return ports_n ? ports_n : 1;
 }
 
-/* At most so many endpoints are to be reported. */
+/* Returns an upper bound for the number of endpoints. */
 static size_t endpoints_max(const struct service *s, struct registrations_walk registered)
 {
     const struct registration *r;
@@ -256,7 +256,7 @@ static bool is_failing(const struct lookup_endpoint *e)
     return e->health == ENDPOINT_HEALTH_CRITICAL;
 }
 
-/* Two lists of one; the order in both is kept. The good ones stay in `list`: mostly all are. */
+/* Separates failing from usable endpoints, preserving their order. The usable ones, usually all, stay in `list`. */
 static void split(struct lookup_service *ret, struct lookup_endpoint *list, uint32_t count,
                   struct arena *mem)
 {
@@ -275,8 +275,8 @@ static void split(struct lookup_service *ret, struct lookup_endpoint *list, uint
     ret->failing = failing;
 }
 
-/* What Kith started, if it knows the service, and what was registered under its name. `unsure`: also what was on a host
- * that was lost a moment ago. Returns how many. */
+/* Lists the instances of `s` (may be NULL) and the registrations under its name. `just_lost` includes those on hosts
+ * that were lost a moment ago. Returns their number. */
 static uint32_t list_all(const struct endpoint_set *ep, const struct context *c,
                          const struct service *s, struct registrations_walk registered, bool unsure,
                          struct lookup_endpoint *list, struct arena *mem)
@@ -305,7 +305,7 @@ static bool any_good(const struct lookup_endpoint *list, uint32_t count)
     return k < count;
 }
 
-/* The service's own address stands in its meta, where DNS finds it. */
+/* Adds the service's mesh address to its meta, where DNS finds it. */
 static void add_mesh(struct lookup_service *ret, struct bytes address, struct arena *mem)
 {
     struct pair *meta = arena_array(mem, ret->meta_n + 1, sizeof(*meta));
@@ -324,7 +324,7 @@ static void fill(const struct endpoint_set *ep, const struct context *c, const s
     const struct service_spec *spec = s ? service_spec(&c->catalog, s) : NULL;
     uint32_t count = list_all(ep, c, s, registered, /* unsure= */ false, list, mem);
 
-    /* Its host may be gone, or its daemon alone: until that is known the last one is better than none. */
+    /* A lost host may have lost only its daemon. Until that is known, its endpoints are better than none. */
     if (!any_good(list, count))
         count = list_all(ep, c, s, registered, /* unsure= */ true, list, mem);
     if (spec) {
@@ -347,7 +347,7 @@ bool lookups_find(const struct endpoint_set *ep, const struct context *c, struct
     return !ret->gone;
 }
 
-/* A host that is no member; or none any more, whatever it was. */
+/* Describes an external host. For an unknown host, returns only the id. */
 static struct lookup_member about_other(const struct endpoint_set *ep, const struct context *c,
                                         const struct ulid *id, struct arena *mem)
 {
@@ -402,7 +402,8 @@ static struct lookup_member about_member(const struct endpoint_set *ep, const st
     return about;
 }
 
-/* The first LOOKUPS_BATCH services. Their names stay where they are until the effect is out. True: there are more. */
+/* Fills in the first LOOKUPS_BATCH changed services. Their names stay queued until the effect is emitted. Returns
+ * true if more remain. */
 static bool take_services(struct endpoint_set *ep, struct context *c, const struct turn *t,
                           struct effect_lookup *e, struct arena *mem)
 {

@@ -19,42 +19,44 @@
 #include "lib/base/time.h"
 
 #define LOOKUPS_BATCH  512u
-#define LOOKUPS_GATHER (20 * KITH_MS) /* whoever waits for a change is to hear of it within 50 */
-#define LOOKUPS_FLOOD  KITH_SEC       /* instead, after more than a batch at once */
-#define LOOKUPS_RETRY  (1 * KITH_SEC) /* after the host could not write: all is told again */
-#define LOOKUPS_SPACE  "default"      /* the one namespace until there are more */
+#define LOOKUPS_GATHER (20 * KITH_MS) /* Watchers should see a change within 50 ms. */
+#define LOOKUPS_FLOOD  KITH_SEC       /* The delay after more than one batch of changes. */
+#define LOOKUPS_RETRY  (1 * KITH_SEC) /* After a failed write, everything is published again. */
+#define LOOKUPS_SPACE  "default"      /* The only namespace for services. */
 
 struct context;
 struct endpoint_set;
 
-struct lookups {                   /* a zeroed one is valid and off */
-    struct lookup_changes changes; /* what is to be told */
-    bool promised;                 /* somebody waits for what has changed */
-    uint64_t number;   /* of the last effect with which all was told that had been promised */
-    bool anew;         /* the next effect is the first of all */
-    bool whole;        /* all has been told once */
+struct lookups {                   /* A zeroed struct is valid, with publishing disabled. */
+    struct lookup_changes changes; /* Not published yet. */
+    bool promised;                 /* A client waits for the pending changes to be published. */
+    uint64_t number;   /* Incremented when all changes that clients wait for are published. */
+    bool anew;         /* The next effect starts a full publication. */
+    bool whole;        /* The full publication is complete. */
     bool ingress;      /* this host listens for requests from outside */
     bool mesh_used;    /* see host/mesh_use.h */
-    kith_time mesh_us; /* when it was last */
-    bool mesh_open;    /* everybody may still call some service: see lookups_mesh.c */
-    bool flood;        /* and then there was more to tell than a batch */
+    kith_time mesh_us; /* When the mesh was last in use. */
+    bool mesh_open;    /* Some service's `allow:` is not enforced yet: see lookups_mesh.c. */
+    bool flood;        /* The current changes needed more than one batch. */
     kith_time after_us;
 };
 
 void lookups_deinit(struct lookups *l);
 
-/* With which number of effect_lookup the readers of this host have what this request changes. It is told at the end of
- * this step then, whenever the last change was. 0: the request's sender does not read here. */
+/* Read-your-writes: returns the effect_lookup number from which local readers see this request's changes, and has
+ * them published at the end of this step, without the usual delay. Returns 0 if the client does not read lookups on
+ * this host. */
 uint64_t lookups_promise(struct lookups *l, const struct incoming *in);
 
-/* Everything is to be told, beginning now (at start), or some time after it could not be written. */
+/* Schedules a full publication for at_us: at startup, or after a failed write. */
 void lookups_begin(struct endpoint_set *ep, struct context *c, const struct turn *t,
                    kith_time at_us);
-/* What is told of this cluster's service of a name; false: there is none. Lists in mem. */
+/* Builds the lookup entry of a service of this cluster, with its lists in mem. Returns false if there is no such
+ * service. */
 bool lookups_find(const struct endpoint_set *ep, const struct context *c, struct bytes name,
                   struct lookup_service *ret, struct arena *mem);
-/* Tells a batch. */
+/* Publishes one batch of changes, if due. */
 void lookups_tell(struct endpoint_set *ep, struct context *c, struct turn *t);
-kith_time lookups_deadline(const struct lookups *l); /* 0: there is more to tell */
+kith_time lookups_deadline(const struct lookups *l); /* When lookups_publish() is next due. */
 
 #endif

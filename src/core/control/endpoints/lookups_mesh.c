@@ -36,7 +36,7 @@ static bool is_behind(const struct catalog *c, const struct service *caller)
     return behind;
 }
 
-/* Some instance of a caller that may runs with what held before, and is going to restart. */
+/* Whether an allowed caller still has an instance with outdated values, which is going to restart. */
 static bool allowing_waits(const struct catalog *c, const struct service_spec *spec)
 {
     bool waits = false;

@@ -11,7 +11,7 @@
 
 struct maintenance_mark {
     TREE_ENTRY(maintenance_mark) by_key;
-    struct ulid node, id;         /* id zero: all of the node */
+    struct ulid node, id;         /* A zero id marks the whole host. */
     struct bytes service, reason; /* owned */
 };
 
@@ -58,7 +58,7 @@ static struct maintenance_mark *find(const struct endpoint_set *ep, const struct
 
 /* ---- rows ---- */
 
-/* Of a node every service may have something there; whoever shows them finds out which. */
+/* Schedules the affected lookups for publication. A mark on a whole host may affect any service. */
 static void touch(struct endpoint_set *ep, struct context *c, const struct maintenance_mark *k)
 {
     const struct content *n;
@@ -113,7 +113,7 @@ void maintenance_row(struct endpoint_set *ep, struct context *c, const struct ro
     arena_deinit(&mem);
 }
 
-/* ---- what is marked ---- */
+/* ---- queries ---- */
 
 const struct bytes *maintenance_of(const struct endpoint_set *ep, const struct ulid *node,
                                    const struct ulid *id)
@@ -135,7 +135,7 @@ static struct bytes output_of(struct bytes reason, struct arena *mem)
         arena_printf(mem, "maintenance%s" BYTES_FMT, reason.len ? ": " : "", BYTES_ARG(reason)));
 }
 
-/* One more check, before all others, as in Consul. `registration` is empty if the whole host is marked. */
+/* Prepends a maintenance check, as Consul does. `registration` is empty if the whole host is marked. */
 static void add_check(const struct endpoint_check **list, uint32_t *n, struct bytes registration,
                       struct bytes reason, struct arena *mem)
 {
@@ -180,7 +180,7 @@ void maintenance_shade(const struct endpoint_set *ep, struct lookup_endpoint *e,
                   mem);
 }
 
-/* ---- own marks ---- */
+/* ---- this host's marks ---- */
 
 static int end_mark(struct endpoint_set *ep, struct context *c, struct turn *t,
                     const struct ulid *id)
@@ -232,14 +232,14 @@ void maintenance_settle(struct endpoint_set *ep, struct context *c, struct turn 
             !find_instance(c, &k->id)) {
             struct ulid id = k->id;
 
-            (void)end_mark(ep, c, t, &id); /* later, when it cannot be written now */
+            (void)end_mark(ep, c, t, &id); /* A failed write is retried later. */
         }
     }
 }
 
 /* ---- requests ---- */
 
-/* What the request is about. 0, or 1: there is no such thing here. */
+/* Resolves `name` to a local registration or instance; an empty name is the host. Returns 0, or 1 if not found. */
 static int find_wanted(const struct endpoint_set *ep, const struct context *c, struct bytes name,
                        struct ulid *ret_id, struct maintenance_row *row)
 {

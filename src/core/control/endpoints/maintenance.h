@@ -22,29 +22,29 @@ struct row;
 
 TREE_HEAD(maintenance_tree, maintenance_mark);
 
-struct maintenance { /* a zeroed one is valid and empty */
+struct maintenance { /* A zeroed struct is valid and empty. */
     struct maintenance_tree marks;
-    uint32_t here; /* of this peer */
+    uint32_t here; /* Number of this host's marks. */
 };
 
 void maintenance_deinit(struct maintenance *m);
 
-/* A row of table maintenance changed, or is there at start. */
+/* Handles a row of table maintenance that changed or was loaded at startup. */
 void maintenance_row(struct endpoint_set *ep, struct context *c, const struct row *row);
 
-/* Why this is not to be used, or its host; NULL: it may be. Borrowed until a row changes. */
+/* Returns the reason if the object or its host is in maintenance; otherwise NULL. Valid until a row changes. */
 const struct bytes *maintenance_of(const struct endpoint_set *ep, const struct ulid *node,
                                    const struct ulid *id);
-/* Calls the endpoint critical if it is marked. */
+/* Sets the endpoint to critical if it is in maintenance. */
 void maintenance_shade(const struct endpoint_set *ep, struct lookup_endpoint *e, struct arena *mem);
 /* Adds a critical check to a host that is marked as a whole. */
 void maintenance_shade_member(const struct endpoint_set *ep, struct lookup_member *m,
                               struct arena *mem);
 
-/* Ends this peer's marks on what is gone. */
+/* Deletes this host's marks on objects that no longer exist. */
 void maintenance_settle(struct endpoint_set *ep, struct context *c, struct turn *t);
 
-/* Message `maintain`. */
+/* Handles a `maintain` request. */
 void maintenance_answer(struct endpoint_set *ep, struct context *c, struct turn *t,
                         const struct incoming *in);
 

@@ -50,10 +50,10 @@ void mesh_canaries_fill(struct lookup_mesh *ret, const struct state *state, cons
     ret->spec.traffic_n = 1;
 }
 
-/* The next share of one that does well; false: not yet. */
+/* Doubles the traffic of a healthy canary after each period. Returns true if the row changed. */
 static bool promote(const struct mesh_spec *m, int64_t now_ms, struct trial_row *row)
 {
-    if (!row->ppm) { /* from now on it counts */
+    if (!row->ppm) { /* The first period starts now. */
         row->ppm = m->traffic[0].ppm;
         row->since_ms = now_ms;
         return true;

@@ -12,20 +12,20 @@
 #include "core/control/catalog/lookup_changes.h"
 #include "core/control/common/context.h"
 
-#define MESH_CANARIES_ALL 1000000u /* millionths: all requests */
+#define MESH_CANARIES_ALL 1000000u /* All requests, in parts per million. */
 
-/* The row about the present trials of a service; false: nothing was found out. */
+/* Reads the verdict on the service's current `traffic:` setting. Returns false if there is none yet. */
 bool mesh_canaries_get(const struct state *state, const struct service *s,
                        const struct service_spec *spec, struct trial_row *ret, struct arena *mem);
 
-/* The canaries as the mesh receives them. In mem. */
+/* Applies the verdict to the service's mesh configuration. Allocates in mem. */
 void mesh_canaries_fill(struct lookup_mesh *ret, const struct state *state, const struct service *s,
                         const struct service_spec *spec, struct arena *mem);
 
-/* How the mesh of this host does; once a second while something changes, and once a second anyway. */
+/* Writes the verdicts of this host's mesh to their rows. Call once a second. */
 void mesh_canaries_look(struct context *c, struct turn *t, const struct mesh_status *status);
 
-/* A row of table trial changed. */
+/* Handles a changed row of table trial. */
 void mesh_canaries_row(struct lookup_changes *l, const struct context *c, struct turn *t,
                        const struct row *row);
 

@@ -1,6 +1,6 @@
 #include "core/control/endpoints/orphaned_registrations.h"
 
-/* 0: it cannot be asked. */
+/* Returns the port to probe, or 0 if the registration cannot be probed. */
 static uint16_t port_of(const struct member *host, const struct registration *r)
 {
     struct arena mem = {0};
@@ -12,7 +12,7 @@ static uint16_t port_of(const struct member *host, const struct registration *r)
     return port;
 }
 
-/* Dead, and not by its own word: what restarts is asked as a whole (lost.h). */
+/* Excludes hosts that announced a restart: those are probed as a whole (lost.h). */
 static const struct member *find_dead(const struct context *c, const struct ulid *node)
 {
     const struct member *m = members_get(c->catalog.members, node);
@@ -24,7 +24,7 @@ static void ask(struct endpoint_set *ep, const struct member *m, struct lost *lo
                 kith_time lost_us, struct turn *t)
 {
     const struct registration *r = registrations_first(ep, &m->id);
-    kith_time ignored_us = KITH_NEVER; /* all are asked together */
+    kith_time ignored_us = KITH_NEVER; /* All ports share one timer. */
 
     for (; r; r = registrations_after(ep, r)) {
         uint16_t port = port_of(m, r);

@@ -1,24 +1,25 @@
 #ifndef KITH_CONTROL_BEREFT_H
 #define KITH_CONTROL_BEREFT_H
 /*
- * Registrations whose daemon is dead. A killed daemon says nothing about the endpoints that were registered with it. So
- * each host connects to their ports itself, and those that respond stay in lookups. It connects only to the address of
- * the dead daemon's own host, so that a registration cannot make all hosts connect to an arbitrary address. A port is
- * given up when it has not responded for BEREFT_TIMEOUT since the loss.
+ * Registrations whose daemon is dead. Their endpoints may still work, so each host probes their ports itself, and those
+ * that respond stay in lookups. It connects only to the address of the dead daemon's own host, so that a registration
+ * cannot make all hosts connect to an arbitrary address. From ORPHANED_TIMEOUT after the loss, only ports that still
+ * respond are probed.
  */
 #include "core/control/catalog/lost.h"
 #include "core/control/common/context.h"
 #include "core/control/endpoints/endpoint_set.h"
 
 #define BEREFT_TIMEOUT KITH_MIN
-#define BEREFT_EVERY   (1 * KITH_SEC) /* so often in a small cluster; */
-#define BEREFT_EVERY_MAX                                                                           \
-    (5 * KITH_SEC) /* in a large one more seldom, since all peers ask the same ports */
+#define BEREFT_EVERY   (1 * KITH_SEC) /* Probe interval in a small cluster. */
+/* The interval grows with the cluster, because all hosts probe the same ports. */
+#define BEREFT_EVERY_MAX (5 * KITH_SEC)
 
-/* Asks those that are due. `at_us` is lowered to when to come again. */
+/* Sends the probes that are due. Lowers *at_us to the time of the next call. */
 void bereft_settle(struct endpoint_set *ep, const struct context *c, struct lost *lost,
                    struct turn *t, kith_time *at_us);
-/* Its peer is dead, and it answers. `unsure`: or that is being found out. */
+/* Whether the registration's daemon is dead but its endpoint responds. `just_lost` also accepts a host that was lost
+ * a moment ago, while probes are pending. */
 bool bereft_answers(const struct context *c, const struct registration *r, bool unsure);
 
 #endif

@@ -58,7 +58,7 @@ struct bytes queries_name(const struct turn *t, const struct ulid *id, struct ar
     return find_by_id(t, id, &q, mem) ? q.name : (struct bytes){0};
 }
 
-/* Itself; else the template whose name is the longest beginning. */
+/* Finds an exact match, or else the template with the longest matching prefix. */
 static bool find_by_name(const struct turn *t, struct bytes name, struct prepared_query *ret,
                          struct arena *mem)
 {
@@ -76,9 +76,9 @@ static bool find_by_name(const struct turn *t, struct bytes name, struct prepare
     return false;
 }
 
-/* ---- told to readers ---- */
+/* ---- publishing ---- */
 
-/* By the name that it has there; one without a name is found by nobody. */
+/* Schedules a query for publication under its lookup name. Unnamed queries are not published. */
 static void touch(struct lookup_changes *l, struct bytes key)
 {
     size_t len = key.len - strlen(PREFIX);
@@ -175,7 +175,7 @@ static void put(struct endpoint_set *ep, struct context *c, struct turn *t,
     struct prepared_query was = {0}, other;
     bool new = ulid_is_zero(&q->id);
 
-    if (bytes_starts(q->name, bytes_str("/"))) { /* that is where those without a name are */
+    if (bytes_starts(q->name, bytes_str("/"))) { /* Reserved for the keys of unnamed queries. */
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST,
                   "the name of a prepared query must not begin with /");
         return;

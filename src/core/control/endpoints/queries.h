@@ -21,21 +21,22 @@ struct context;
 struct endpoint_set;
 struct lookup_changes;
 
-/* Messages put_query, drop_query and get_queries. */
+/* Handle put_query and drop_query requests. */
 void queries_put(struct endpoint_set *ep, struct context *c, struct turn *t,
                  const struct incoming *in);
 void queries_drop(struct endpoint_set *ep, struct context *c, struct turn *t,
                   const struct incoming *in);
-/* The name of the one of this id, in mem; empty: it has none, or there is none. */
+/* Returns the name of the query with this id, in mem; empty if it has no name or does not exist. */
 struct bytes queries_name(const struct turn *t, const struct ulid *id, struct arena *mem);
+/* Handles a get_queries request. */
 void queries_answer(struct turn *t, const struct incoming *in);
 
-/* ---- for lookups.h: each is told as a service of the namespace LOOKUP_QUERIES, see core/wire/effect.h ---- */
+/* ---- for lookups.h: a query is published as a service in namespace LOOKUP_QUERIES (core/wire/effect.h) ---- */
 
-/* A row of table cluster came; others are passed over. */
+/* Handles a changed row of table cluster. Ignores rows that are not queries. */
 void queries_row(struct lookup_changes *l, const struct row *row);
 void queries_touch_all(struct lookup_changes *l, const struct turn *t);
-/* Whether what is to be told by this name is a query. */
+/* Whether a lookup name denotes a query. */
 bool queries_has(struct bytes name);
 void queries_fill(const struct turn *t, struct lookup_service *ret, struct arena *mem);
 

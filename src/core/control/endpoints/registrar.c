@@ -8,7 +8,7 @@
 
 struct refusal {
     enum fail_code code;
-    const char *why; /* NULL: it can be taken */
+    const char *why; /* NULL if the request is acceptable. */
 };
 
 /* The same name gives the same id at every start, so that a registrant needs to remember nothing else. */
@@ -30,7 +30,8 @@ static struct refusal bad(const char *why)
     return (struct refusal){FAIL_CODE_BAD_REQUEST, why};
 }
 
-/* "service:ID" of another registration than this: a check of that ID would be taken for its own. */
+/* Whether `check` is "service:NAME" of another registration, and would be mistaken for that registration's own
+ * check. */
 static bool is_others(const struct endpoint_set *ep, const struct context *c, const struct ulid *id,
                       struct bytes check)
 {
@@ -43,7 +44,7 @@ static bool is_others(const struct endpoint_set *ep, const struct context *c, co
     return !ulid_equal(&other, id) && registrations_find(ep, c, &other);
 }
 
-/* One that can be reported: its ID is one of a kind here. */
+/* The ID of a check that receives results must be unique on this host. */
 static bool is_taken(const struct endpoint_set *ep, const struct context *c, const struct ulid *id,
                      struct bytes check)
 {
@@ -61,7 +62,7 @@ static bool is_twice(const struct registration_row *row, uint32_t i)
     return false;
 }
 
-/* The same of its checks alone; `id`: of the registration. */
+/* Validates the checks of the registration `id`. */
 static struct refusal registrar_refuse_checks(const struct endpoint_set *ep,
                                               const struct context *c, const struct ulid *id,
                                               const struct registration_row *row, struct arena *mem)
@@ -90,8 +91,8 @@ static struct refusal registrar_refuse_checks(const struct endpoint_set *ep,
 
 /* ---- registrations ---- */
 
-/* NULL: nothing of that id. Most that come are new: the state, which goes by hashes, knows that sooner than the
- * list. */
+/* Returns NULL if the id is unknown. Most requests are for new ids, which the state's hash table rules out faster
+ * than the sorted list. */
 static struct registration *find_known(const struct endpoint_set *ep, const struct context *c,
                                        const struct turn *t, const struct ulid *id)
 {
@@ -191,22 +192,22 @@ static struct registration_row row_of(const struct context *c,
     return row;
 }
 
-/* What is to be registered, and what is held of it. */
+/* A requested registration. */
 struct registrant {
     struct registration_row row;
     struct ulid id;
-    struct registration *held; /* NULL: nothing */
+    struct registration *held; /* The registration that it replaces, or NULL. */
 };
 
-/* What was said of its health lasts, where that is asked for; and so do checks that others are added to. The TTLs of
- * these others begin again. NULL, or why it cannot be. */
+/* Carries the results of existing checks over to the new row, and restarts the TTLs of the requested checks. With
+ * `add`, also keeps existing checks that the request omits. Returns an error message, or NULL. */
 static const char *keep_checks(struct endpoint_set *ep, struct context *c, const struct turn *t,
                                struct registrant *one, bool add, struct arena *mem)
 {
     const struct registration_row *was = one->held ? registration_says(one->held, mem) : NULL;
     struct registration_row *row = &one->row;
 
-    if (!row->checks_n && !(was && (row->keep || add))) /* as nearly all */
+    if (!row->checks_n && !(was && (row->keep || add))) /* The common case. */
         return NULL;
     struct checklist list = checklist_of(row, mem), former = {0};
 
@@ -223,7 +224,8 @@ static const char *keep_checks(struct endpoint_set *ep, struct context *c, const
     return NULL;
 }
 
-/* Reads it, one of so many new ones. Its checks are settled with it. */
+/* Builds and validates the row of a request, including its checks. `more` is the number of registrations requested
+ * together. */
 static struct refusal settle(struct endpoint_set *ep, struct context *c, const struct turn *t,
                              const struct register_endpoint *request, uint32_t more,
                              struct registrant *ret, struct arena *mem)
@@ -243,8 +245,8 @@ static struct refusal settle(struct endpoint_set *ep, struct context *c, const s
     return no;
 }
 
-/* Writes it unless it is held so already; then only its time begins again. What is written is taken in with all other
- * rows that changed. */
+/* Writes the row, or only renews its TTL if it is unchanged. The index is updated later, with all other changed
+ * rows. */
 static int put(struct endpoint_set *ep, struct context *c, struct turn *t, const struct ulid *id,
                const struct registration_row *row, struct registration *held, bool *ret_changed)
 {
@@ -270,7 +272,7 @@ static int put(struct endpoint_set *ep, struct context *c, struct turn *t, const
     return result;
 }
 
-/* The registration as it is from now on, and the answer: `what` became of it. */
+/* Writes the registration and responds. `what` describes the change in the response. */
 static void registrar_write(struct endpoint_set *ep, struct context *c, struct turn *t,
                             const struct incoming *in, const struct ack *ack, const struct ulid *id,
                             const struct registration_row *row, struct registration *held,
@@ -315,7 +317,7 @@ void registrar_register(struct endpoint_set *ep, struct context *c, struct turn 
     arena_deinit(&mem);
 }
 
-/* One of many. 0, or 1: this one cannot be taken, and the answer says so. */
+/* Prepares one entry of a bulk request. Returns 0, or 1 after sending an error response. */
 static int look_at(struct endpoint_set *ep, struct context *c, struct turn *t,
                    const struct incoming *in, struct bytes encoded, uint32_t more,
                    struct registrant *ret, struct arena *mem)
@@ -396,7 +398,7 @@ void registrar_register_all(struct endpoint_set *ep, struct context *c, struct t
     arena_deinit(&mem);
 }
 
-/* NULL: this peer answers for none of that name, and the answer says so. */
+/* If this host has no such registration, sends an error response and returns NULL. */
 static struct registration *registrar_find(struct endpoint_set *ep, struct context *c,
                                            struct turn *t, const struct incoming *in,
                                            const struct ulid *id, struct bytes name)
@@ -411,7 +413,7 @@ static struct registration *registrar_find(struct endpoint_set *ep, struct conte
     return held;
 }
 
-/* Ends it, and answers. */
+/* Deletes the registration and responds. */
 static void registrar_end(struct endpoint_set *ep, struct context *c, struct turn *t,
                           const struct incoming *in, const struct ack *ack,
                           const struct registration *held, struct arena *mem)
@@ -451,11 +453,11 @@ void registrar_deregister(struct endpoint_set *ep, struct context *c, struct tur
 
 /* ---- finding a check ---- */
 
-struct wanted { /* of a request, found here */
+struct wanted { /* The registration and check that a request refers to. */
     struct ulid id;
     struct registration *held;
     struct registration_row row;
-    struct bytes check; /* its ID */
+    struct bytes check; /* The check's ID. */
     struct checklist list;
 };
 
@@ -500,8 +502,8 @@ static int find(struct endpoint_set *ep, struct context *c, struct turn *t,
 
 /* ---- results of checks ---- */
 
-/* Its own check is there as soon as somebody says how it does, if it has no other. NULL: the answer is that there is
- * none. */
+/* Returns the reported check. A registration without checks gets its own check with the first report. If there is no
+ * such check, sends an error response and returns NULL. */
 static struct endpoint_check *reported(struct turn *t, const struct incoming *in, struct wanted *w,
                                        struct arena *mem)
 {
@@ -556,7 +558,7 @@ void registrar_report(struct endpoint_set *ep, struct context *c, struct turn *t
 
 /* ---- adding and removing checks ---- */
 
-/* The check in the list; what was reported of the former one of that ID lasts. False: there is no room. */
+/* Adds or replaces the check, keeping the results of a replaced one. Returns false if the list is full. */
 static bool put_check(struct wanted *w, const struct check_endpoint *request)
 {
     const struct endpoint_check *was = checklist_find(&w->list, w->check);
@@ -593,7 +595,7 @@ static void take_away(struct endpoint_set *ep, struct context *c, struct turn *t
                     "is no longer checked as", mem);
 }
 
-/* The checks of this host, with or without any. None of them ends anything. */
+/* Selects this host's list of checks, which may not exist yet. Host checks have no reap time. */
 static void find_host(const struct endpoint_set *ep, const struct context *c,
                       const struct check_endpoint *request, struct wanted *ret, struct arena *mem)
 {
@@ -655,7 +657,7 @@ void registrar_check(struct endpoint_set *ep, struct context *c, struct turn *t,
 
 /* ---- a change of this host's address ---- */
 
-/* The address that others knew this host by until now; len 0: they knew none, or it is the same. */
+/* Returns the address that this host advertised before; empty if there was none or it is unchanged. */
 static struct bytes former_address(const struct context *c)
 {
     const struct member *m = members_get(c->catalog.members, &c->self);
@@ -672,7 +674,8 @@ static bool goes_along(const struct context *c, const struct registration_row *r
            !(row->fixed && hostaddr_has(&c->host, former));
 }
 
-/* A name that was made of the address is made again: so its registrant, who says the same again, finds it. */
+/* Regenerates a default name, which contains the address, so that the client's next identical request finds the
+ * registration. */
 static void move(struct endpoint_set *ep, struct context *c, struct turn *t, const struct ulid *id,
                  struct registration_row *row, struct arena *mem)
 {
@@ -695,7 +698,7 @@ static void move(struct endpoint_set *ep, struct context *c, struct turn *t, con
     buf_deinit(&key);
 }
 
-/* The rows are listed first: what is written and ended meanwhile moves them. */
+/* Collects the ids first, because writing and deleting rows invalidates the iteration. */
 void registrar_move(struct endpoint_set *ep, struct context *c, struct turn *t)
 {
     struct bytes former = former_address(c), self = ulid_bytes(&c->self);

@@ -12,18 +12,19 @@ struct context;
 struct endpoint_set;
 struct registration;
 
-/* Under which a name stands at its peer. */
+/* Returns the id of the registration with this name. Ids are unique only within a host. */
 struct ulid registrar_id(struct bytes name);
-/* service@addr:port, as far as they are given: of one that was given no name. Its id comes from that, so an IPv6
- * address stands without brackets, as it always has. */
+/* Returns the default name, service@addr[:port]. The id derives from it, so the format must not change: IPv6
+ * addresses have no brackets. */
 struct bytes registrar_name(const struct registration_row *row, struct arena *mem);
-/* Of this name, or without one the one that has this check; NULL: there is none. */
+/* Finds a local registration by name or, if `name` is empty, by the ID of one of its checks. Returns NULL if there
+ * is none. */
 const struct registration *registrar_meant(const struct endpoint_set *ep, const struct context *c,
                                            struct bytes name, struct bytes check);
 
 void registrar_register(struct endpoint_set *ep, struct context *c, struct turn *t,
                         const struct incoming *in);
-/* `register_endpoints`: all are looked at before the first is written. */
+/* Handles `register_endpoints`. Validates all entries before writing the first. */
 void registrar_register_all(struct endpoint_set *ep, struct context *c, struct turn *t,
                             const struct incoming *in);
 void registrar_report(struct endpoint_set *ep, struct context *c, struct turn *t,

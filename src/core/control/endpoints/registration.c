@@ -51,7 +51,7 @@ static int compare_due(const struct registration_due *a, const struct registrati
 
 TREE_FUNCTIONS(due_tree, registration_due, by_time, compare_due)
 
-/* ---- what is held ---- */
+/* ---- the index ---- */
 
 static kith_time due_of(const struct registration *r)
 {
@@ -82,7 +82,7 @@ static bool is_host(const struct registration *r)
     return ulid_is_zero(registration_id(r));
 }
 
-/* Of no service: whoever shows its host is told. */
+/* Schedules the registration's service for publication, or its host if it has no service. */
 static void touch(struct endpoint_set *ep, const struct registration *r)
 {
     if (r->service_len)
@@ -92,7 +92,7 @@ static void touch(struct endpoint_set *ep, const struct registration *r)
                               is_host(r) ? registration_node(r) : registration_id(r));
 }
 
-/* `place`: where the search for its key ended. */
+/* `place` is the position from find_key(). */
 static void add(struct registrations *all, struct registration *r, struct sorted_list_place place)
 {
     all->hosts += is_host(r);
@@ -123,7 +123,7 @@ void registrations_deinit(struct registrations *r)
     *r = (struct registrations){0};
 }
 
-/* By node and id, as they are in the key. */
+/* The key is node and id. */
 static struct registration *find_key(const struct endpoint_set *ep, struct bytes key,
                                      struct sorted_list_place *ret_place)
 {
@@ -145,7 +145,7 @@ struct registration *registrations_find(const struct endpoint_set *ep, const str
     return find_key(ep, bytes_of(key, sizeof(key)), &place);
 }
 
-/* NULL: the row is none. */
+/* Returns NULL if the row is malformed. */
 static struct registration *new_one(const struct row *row, struct registration_row *ret_says,
                                     struct arena *mem)
 {
@@ -157,7 +157,7 @@ static struct registration *new_one(const struct row *row, struct registration_r
     const struct bytes service = ret_says->service;
     size_t at = service.len ? (size_t)(service.data - row->value.data) : 0;
 
-    if (at > UINT16_MAX) /* somebody wrote it behind a list of fields that nobody knows */
+    if (at > UINT16_MAX) /* Possible only if large unknown fields precede the name. */
         return NULL;
     struct content *c = content_reference(content_of(row));
     struct registration *r = content_note(c, sizeof(*r));
@@ -222,7 +222,7 @@ void registrations_renew(struct endpoint_set *ep, struct context *c, const struc
     arena_deinit(&mem);
 }
 
-/* One of this peer's is there now. One that goes on being critical goes on waiting for its end. */
+/* Starts the timer of a local registration. If it was and still is critical, it keeps its reap deadline. */
 static void take_own(struct endpoint_set *ep, struct context *c, const struct turn *t,
                      struct registration *r, const struct registration_row *says,
                      const kith_time *reap_us)
@@ -247,7 +247,7 @@ static void take_both(struct endpoint_set *ep, struct context *c, const struct t
     checkrun_take(ep, c, t, id, was, is);
 }
 
-/* The times of checks in lists. */
+/* Updates the timers of a local registration's check list. */
 static void take_checks(struct endpoint_set *ep, struct context *c, const struct turn *t,
                         const struct registration *old, const struct registration *r)
 {
@@ -270,7 +270,7 @@ static enum endpoint_health health_of(const struct registration *r)
     return health;
 }
 
-/* If the host is better or worse than it was, what answers there is, too. Either may be NULL. */
+/* A change of a host's health affects all its endpoints. `old` and `r` may be NULL. */
 static void touch_host(struct endpoint_set *ep, struct context *c, const struct ulid *node,
                        const struct registration *old, const struct registration *r)
 {
@@ -283,7 +283,7 @@ static void touch_host(struct endpoint_set *ep, struct context *c, const struct 
     registrations_member(ep, c, node);
 }
 
-/* What is held of the same key goes first. `place`: where that is, or would be. */
+/* Removes the previous version of a registration, at `place`. Returns its deadline. */
 static kith_time take_old(struct endpoint_set *ep, struct context *c, struct registration *old,
                           struct sorted_list_place place, bool *ret_lapsed)
 {
@@ -313,7 +313,7 @@ void registrations_row(struct endpoint_set *ep, struct context *c, const struct 
     kith_time due_us = old ? take_old(ep, c, old, place, &lapsed) : KITH_NEVER;
 
     if (r && old)
-        (void)find_key(ep, row->key, &place); /* its sheet may be gone */
+        (void)find_key(ep, row->key, &place); /* The removal may have invalidated `place`. */
     if (r) {
         add(&ep->registrations, r, place);
         touch(ep, r);
@@ -409,7 +409,8 @@ bool registrations_any(const struct endpoint_set *ep, const struct context *c, s
 {
     struct registrations_walk walk = registrations_of(ep, c, service);
 
-    return service.len && registrations_next(&walk); /* those of none are hosts */
+    /* Registrations without a service are hosts. */
+    return service.len && registrations_next(&walk);
 }
 
 /* ---- hosts ---- */
@@ -462,9 +463,9 @@ bool registration_is_foreign(const struct registration_row *row)
     return registration_meta(row, LOOKUP_META_HOST).len > 0;
 }
 
-/* ---- this peer's own ---- */
+/* ---- expiry ---- */
 
-/* Nobody renewed it in time: it ends, or is critical from now on. */
+/* Deletes a registration whose timer expired, or marks it critical. */
 static void lapse(struct endpoint_set *ep, struct context *c, struct turn *t,
                   struct registration *r)
 {
@@ -481,7 +482,7 @@ static void lapse(struct endpoint_set *ep, struct context *c, struct turn *t,
     if (!row.keep || reaped)
         (void)registrations_end(ep, c, t, &id);
     else if (registrations_rewrite(ep, c, t, r, &row) != 0)
-        registrations_renew(ep, c, t, r); /* the clock is ahead: again after another TTL */
+        registrations_renew(ep, c, t, r); /* The clock is ahead: retry after another TTL. */
     arena_deinit(&mem);
 }
 

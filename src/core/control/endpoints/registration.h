@@ -31,65 +31,65 @@
 #include "lib/base/tree.h"
 
 #define REGISTRATIONS_MAX       262144u
-#define REGISTRATION_TTL_MIN_MS 500u /* less is more likely seconds that were meant */
+#define REGISTRATION_TTL_MIN_MS 500u /* A smaller value was probably meant as seconds. */
 
 struct context;
 struct endpoint_set;
 struct row;
 struct catalog;
 
-struct registration_due; /* of an own one that will lapse or end */
+struct registration_due; /* The expiry timer of a local registration. */
 
-/* Of each what lists are ordered by; there may be hundreds of thousands. The rest is read when it is asked for:
- * registration_says(). */
+/* Holds only the sort keys, because there may be hundreds of thousands. registration_read() decodes the rest on
+ * demand. */
 struct registration {
-    struct content *content;      /* of its row, a reference; its key is node and id */
-    struct registration_due *due; /* NULL: never */
-    uint16_t service_at;          /* the service's name, in the row's value */
+    struct content *content;      /* A reference to the row, whose key is node and id. */
+    struct registration_due *due; /* NULL if no timer is running. */
+    uint16_t service_at;          /* Offset of the service's name in the row's value. */
     uint8_t service_len;
     uint8_t ports_n;
-    uint32_t service_hash : 31; /* of its name */
-    uint32_t listed : 1;        /* its row has a list of checks */
+    uint32_t service_hash : 31; /* Hash of the service's name. */
+    uint32_t listed : 1;        /* The row has a list of checks. */
 };
 
 TREE_HEAD(due_tree, registration_due);
 
-struct registrations {           /* a zeroed one is valid and empty */
-    struct sorted_list all;      /* those of a node together */
-    struct sorted_list services; /* those of a service together, by node and id */
-    struct due_tree due;         /* own ones that are due at some time */
-    uint32_t here;               /* how many of them this peer answers for */
-    uint32_t hosts;              /* how many of them have the checks of a member */
+struct registrations {           /* A zeroed struct is valid and empty. */
+    struct sorted_list all;      /* Grouped by node. */
+    struct sorted_list services; /* Grouped by service, then sorted by node and id. */
+    struct due_tree due;         /* Timers of local registrations. */
+    uint32_t here;               /* Number of this host's registrations. */
+    uint32_t hosts;              /* Number of registrations that hold a member's host checks. */
 };
 
-const struct ulid *registration_node(const struct registration *r); /* which answers for it */
-const struct ulid *registration_id(const struct registration *r);   /* a digest of its name */
-/* All that was said of it; lists in mem, the rest is readable as long as the registration, and for the rest of the
+const struct ulid *registration_node(const struct registration *r); /* The responsible host. */
+const struct ulid *registration_id(const struct registration *r);   /* A hash of its name. */
+/* Decodes the row, with its lists in mem. Strings stay valid while the registration exists, and for the rest of the
  * step. */
 const struct registration_row *registration_says(const struct registration *r, struct arena *mem);
 
 void registrations_deinit(struct registrations *r);
 
-/* A row of table registration changed, or is there at start. */
+/* Handles a row of table registration that changed or was loaded at startup. */
 void registrations_row(struct endpoint_set *ep, struct context *c, const struct turn *t,
                        const struct row *row);
-/* A member came or went: its registrations are shown, or not any more. */
+/* Schedules a member's registrations for publication, for example after it joined or was lost. */
 void registrations_member(struct endpoint_set *ep, struct context *c, const struct ulid *node);
-/* Those of every service, for whoever tells all again. */
+/* Schedules all registrations for publication. */
 void registrations_touch_all(struct endpoint_set *ep);
-/* Ends those of this peer whose TTL has passed, or calls them critical. Returns when the next is due. */
+/* Deletes this host's expired registrations, or marks them critical. Returns the next deadline. */
 kith_time registrations_settle(struct endpoint_set *ep, struct context *c, struct turn *t);
 
-/* Those of a node, in order of id; NULL at the end. */
+/* Iterate over a node's registrations in order of id. Return NULL at the end. */
 const struct registration *registrations_first(const struct endpoint_set *ep,
                                                const struct ulid *node);
 const struct registration *registrations_after(const struct endpoint_set *ep,
                                                const struct registration *r);
 
-/* The registrations of a service that are shown, in order of node and id; NULL at the end. None may come or go
- * meanwhile. */
+/* Iterates over the visible registrations of a service, in order of node and id. No registration may be added or
+ * removed meanwhile. */
 struct registrations_walk {
-    bool unsure; /* also those whose peer was lost a moment ago */
+    bool unsure; /* Include those whose host was lost a moment ago. */
     const struct endpoint_set *ep;
     const struct context *c;
     struct bytes service;
@@ -99,43 +99,42 @@ struct registrations_walk {
 struct registrations_walk registrations_of(const struct endpoint_set *ep, const struct context *c,
                                            struct bytes service);
 const struct registration *registrations_next(struct registrations_walk *walk);
-/* There is one. */
+/* Whether the service has a visible registration. */
 bool registrations_any(const struct endpoint_set *ep, const struct context *c,
                        struct bytes service);
 
-/* The checks of a host; NULL: it has none. Lists in mem. */
+/* Returns the row with a host's checks, decoded into mem, or NULL. */
 const struct registration_row *registrations_host(const struct endpoint_set *ep,
                                                   const struct ulid *node, struct arena *mem);
-/* What answers on the host is at most as well as this. */
+/* Returns the worst result of the host's checks, which caps the health of its endpoints. */
 enum endpoint_health registrations_host_health(const struct endpoint_set *ep,
                                                const struct ulid *node);
-/* A host that is no member, by the id of its registration, of any peer that lives; NULL: there is none. Lists in
- * mem. */
+/* Returns the visible registration of an external (non-member) host with this id, decoded into mem, or NULL. */
 const struct registration_row *registrations_elsewhere(const struct endpoint_set *ep,
                                                        const struct context *c,
                                                        const struct ulid *id, struct arena *mem);
-/* Of its meta; empty: it has none of that name. */
+/* Returns a value of the row's meta; empty if the key is absent. */
 struct bytes registration_meta(const struct registration_row *row, const char *name);
-/* It stands for a host that is no member, whose checks are not those of the peer that answers for it. */
+/* Whether the registration is for an external host, to which the responsible member's host checks do not apply. */
 bool registration_is_foreign(const struct registration_row *row);
 
-/* -- for registrar.h: this peer's own -- */
+/* ---- for registrar.h: this host's registrations ---- */
 
-/* NULL: none of that id. */
+/* Returns NULL if the id is unknown. */
 struct registration *registrations_find(const struct endpoint_set *ep, const struct context *c,
                                         const struct ulid *id);
 struct bytes registration_service(const struct registration *r);
-/* It is critical and stays until it is reaped, if ever; a TTL has nothing to say then. */
+/* Whether the registration is critical and stays until it is reaped, if ever. Its TTL does not apply then. */
 bool registration_is_lapsed(const struct registration_row *row);
-/* Its time begins again. */
+/* Restarts the registration's timer. */
 void registrations_renew(struct endpoint_set *ep, struct context *c, const struct turn *t,
                          struct registration *r);
-/* The row's key; for the caller to free. */
+/* Returns the row's key, which the caller frees. */
 struct buf registrations_key(const struct context *c, const struct ulid *id);
-/* Says something else of one that is held, and holds it so. As state_put(). */
+/* Replaces a registration's row and updates the index, which may free `r`. Returns as state_put(). */
 int registrations_rewrite(struct endpoint_set *ep, struct context *c, struct turn *t,
                           const struct registration *r, const struct registration_row *row);
-/* As state_delete(). */
+/* Deletes a registration. Returns as state_delete(). */
 int registrations_end(struct endpoint_set *ep, struct context *c, struct turn *t,
                       const struct ulid *id);
 

@@ -8,7 +8,7 @@ static uint32_t number_at(const uint8_t *b)
     return (uint32_t)b[0] << 24 | (uint32_t)b[1] << 16 | (uint32_t)b[2] << 8 | b[3];
 }
 
-/* The random end of the node's id before the beginning of the registration's, which is a digest. */
+/* Combines the random tail of the node id with the start of the registration id, which is a hash. */
 uint64_t registration_order_of_key(struct bytes key)
 {
     const struct ulid *id = (const struct ulid *)(const void *)key.data;
@@ -17,7 +17,7 @@ uint64_t registration_order_of_key(struct bytes key)
     return node << 32 | (key.len > sizeof(*id) ? number_at(id[1].b) : 0);
 }
 
-#define HASH_BITS 31 /* as are kept of it */
+#define HASH_BITS 31 /* The width of registration.service_hash. */
 
 uint32_t registration_hash(struct bytes service)
 {

@@ -6,15 +6,16 @@
  */
 #include "core/control/endpoints/registration.h"
 
-/* What the lists are searched by. */
+/* A search key for either list. */
 struct registration_wanted {
-    uint64_t order; /* first: the number that a list goes by before it compares */
+    /* Must be the first member: the list compares this number before calling `compare`. */
+    uint64_t order;
     struct bytes service, key;
 };
 
 extern const struct sorted_list_rule registrations_by_key, registrations_by_service;
 
-/* The first 32 bits are the node's. */
+/* The upper 32 bits depend only on the node. */
 uint64_t registration_order_of_key(struct bytes key);
 uint32_t registration_hash(struct bytes service);
 uint64_t registration_order_of_hash(uint32_t hash);

@@ -36,7 +36,7 @@ static const struct relayed_way *way_of(const struct relayed *r, struct bytes br
     return i < r->ways_n ? &r->ways[i] : NULL;
 }
 
-/* SERVICE.TO.gate.TO.mesh.kith, as src/core/mesh/mesh_relay.h has it. */
+/* Returns SERVICE.TO.gate.TO.mesh.kith, as defined in src/core/mesh/mesh_relay.h. */
 static struct bytes asked_name(struct bytes service, const struct ulid *to, struct arena *mem)
 {
     struct buf text = {0};
@@ -63,7 +63,7 @@ static const struct lookup_endpoint *list_gates(const struct relayed_way *way, s
     return list;
 }
 
-/* On its own hosts it is not in the mesh: it is spoken to as what Kith did not start. */
+/* The service is not in the mesh on its own hosts, so its endpoints are treated like registrations. */
 static const struct lookup_endpoint *list_bare(const struct lookup_service *about,
                                                struct arena *mem)
 {
@@ -106,11 +106,13 @@ bool relayed_mesh(const struct endpoint_set *ep, const struct context *c, const 
     return true;
 }
 
-/* Lookups may have others' endpoints in their place: here those are reached through gateways. */
+/* Lists only this cluster's endpoints. Lookups may contain remote ones instead, but the mesh reaches those through
+ * gateways. */
 static void list_own(const struct endpoint_set *ep, const struct context *c,
                      struct lookup_mesh *ret, struct arena *mem)
 {
-    static const struct lookup_endpoint nowhere; /* without a port it is no server */
+    /* A placeholder: without a port, it yields no server. */
+    static const struct lookup_endpoint nowhere;
     struct lookup_service own;
 
     (void)lookups_find(ep, c, ret->service, &own, mem);
@@ -128,11 +130,12 @@ void relayed_fallback(const struct endpoint_set *ep, const struct context *c, co
     list_own(ep, c, ret, mem);
     if (!ret->spec.fallback.len && !ret->spec.answer.status)
         first = failover_first(ep, t, spec, mem);
-    if (!first.len || !mesh_number(c->mesh, first)) /* it has an address from now on */
+    /* This assigns the remote service an address. */
+    if (!first.len || !mesh_number(c->mesh, first))
         return;
     char *name = arena_str(mem, first);
 
-    name[spec->name.len] = ':'; /* as HAProxy calls it, see src/core/mesh/mesh_relay.h */
+    name[spec->name.len] = ':'; /* The form that HAProxy uses: see src/core/mesh/mesh_relay.h. */
     ret->spec.fallback = bytes_str(name);
 }
 

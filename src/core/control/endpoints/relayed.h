@@ -26,27 +26,28 @@ struct relayed_way {
     uint32_t gates_n;
 };
 
-struct relayed {  /* a zeroed one is valid and empty */
-    bool carries; /* any calls: HAProxy has to run here */
+struct relayed {  /* A zeroed struct is valid and empty. */
+    bool carries; /* This host relays calls, so HAProxy must run. */
     struct arena mem;
     struct relayed_way *ways;
     uint32_t ways_n;
-    struct bytes *served; /* in order of name */
+    struct bytes *served; /* Services that other clusters call through this host, sorted by name. */
     uint32_t served_n;
 };
 
 void relayed_deinit(struct relayed *r);
 
-/* It is to be used by the mesh of this host. False: it is called neither from here nor through here. */
+/* Builds the mesh entry for a cross-cluster service. Returns false if the service is called neither from nor through
+ * this host. */
 bool relayed_mesh(const struct endpoint_set *ep, const struct context *c, const struct turn *t,
                   const struct lookup_service *about, struct lookup_mesh *ret, struct arena *mem);
-/* A service of this cluster that names others for `failover:`, and no fallback: in the mesh, too, the first of them
- * answers while it has nobody who can. */
+/* For a local service with `failover:` and no fallback, makes the first available remote cluster its mesh fallback. */
 void relayed_fallback(const struct endpoint_set *ep, const struct context *c, const struct turn *t,
                       const struct service_spec *spec, struct lookup_mesh *ret, struct arena *mem);
-/* All that it is about is to be told again. */
+/* Schedules all cross-cluster services for publication. */
 void relayed_touch(struct endpoint_set *ep, const struct context *c);
-/* True: some service of another cluster got an address a moment ago. It is to be told. */
+/* After new mesh addresses were assigned, schedules the remote services for publication. Returns true if there are
+ * any. */
 bool relayed_begin(struct endpoint_set *ep, const struct context *c);
 
 #endif

@@ -18,7 +18,7 @@ void remotes_row(struct lookup_changes *l, const struct row *row)
     buf_byte(&name, '@');
     buf_append(&name, row->key.data, bridge);
     lookup_changes_service(l, buf_bytes(&name));
-    if (slash) /* it may answer in the place of this cluster's own */
+    if (slash) /* The local service of that name may fail over to it. */
         lookup_changes_service(l, bytes_of(slash + 1, row->key.len - bridge - 1));
     buf_deinit(&name);
 }
@@ -34,7 +34,7 @@ void remotes_touch_all(struct lookup_changes *l, const struct turn *t)
         remotes_row(l, &row);
 }
 
-/* Where the name of the cluster begins; 0: there is none. */
+/* Returns the offset after the last '@', or 0 if there is none. */
 static size_t behind_at(struct bytes name)
 {
     size_t i = name.len;
@@ -62,7 +62,7 @@ static bool read_service(const struct turn *t, struct bytes name, struct remote_
     return row && remote_service_decode(ret, arena_bytes(mem, row->value), mem, &err) == 0;
 }
 
-/* Its meta, and whose it is. */
+/* Copies the service's meta, and adds the name of its cluster. */
 static void add_meta(struct lookup_service *ret, const struct remote_service *s,
                      struct bytes bridge, struct arena *mem)
 {
@@ -74,7 +74,7 @@ static void add_meta(struct lookup_service *ret, const struct remote_service *s,
     ret->meta = meta;
 }
 
-/* `@eu` is there as long as the cluster is joined, whatever it exports. */
+/* `@eu` exists as long as the cluster is joined, regardless of its exports. */
 static bool is_joined(const struct turn *t, struct bytes bridge, struct arena *mem)
 {
     const struct row *row = state_get(t->state, TABLE_ID_BRIDGE, bridge);

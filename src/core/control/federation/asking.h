@@ -1,9 +1,9 @@
 #ifndef KITH_CONTROL_ASKING_H
 #define KITH_CONTROL_ASKING_H
 /*
- * The origin of a request that only the other side of a bridge can answer (remote_kv.h, probing.h). It is a client of
- * this host, or of a host that forwarded the request, since only a member that is connected to the other side can send
- * it there.
+ * Requests that only the other side of a bridge can serve (remote_kv.h, probing.h). Only a member that is connected to
+ * the other side can send them there, so other members forward them. The requester is therefore a client of this host,
+ * or a forwarding peer.
  */
 #include "core/control/federation/bridge_links.h"
 #include "core/state/turn.h"
@@ -14,7 +14,7 @@ struct key_store;
 
 struct asker {
     uint64_t route, correlation;
-    bool forwarded; /* by another peer */
+    bool forwarded; /* The request came through another peer. */
 };
 
 struct asker asker_of(const struct incoming *in, bool forwarded);
@@ -22,10 +22,10 @@ void asker_tell(struct turn *t, const struct asker *who, enum wire_kind kind,
                 const struct buf *says);
 void asker_refuse(struct turn *t, const struct asker *who, enum fail_code code, const char *text);
 
-/* This peer's connection with the other side; NULL: it has none. */
+/* Returns this host's established link for the bridge, or NULL. */
 const struct bridge_link *asking_link(const struct bridges *b, struct bytes bridge);
-/* Finds the bridge that the question `in` names, in mem. False: it was refused, or goes to a member that is connected
- * with the other side, as this one is not. */
+/* Looks up the bridge `name` for the request `in`, in mem. Returns false if the request was refused, or was
+ * forwarded to a member that is connected to the other side. */
 bool asking_finds(struct bridges *b, struct key_store *store, struct context *c, struct turn *t,
                   const struct incoming *in, const struct asker *who, struct bytes name,
                   struct bridge *ret, struct arena *mem);

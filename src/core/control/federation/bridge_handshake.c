@@ -10,9 +10,10 @@
 #include <string.h>
 
 #define GREETING_CONTEXT "kith bridge"
-#define GREETING_SPREADS (2 * KITH_SEC) /* an invitation is known to all its gateways by then */
+/* By then an invitation has reached all gateways of its cluster. */
+#define GREETING_SPREADS (2 * KITH_SEC)
 
-/* What a token's key signs at a join. */
+/* Builds the message that the token's key signs for a join. */
 static void write_claim(struct buf *out, const struct ulid *cluster, const struct key32 *issuer,
                         const struct key32 *gate)
 {
@@ -21,7 +22,7 @@ static void write_claim(struct buf *out, const struct ulid *cluster, const struc
     buf_append(out, gate->b, sizeof(gate->b));
 }
 
-/* Where the other side reaches this one: as a person said, or at the members' own addresses. */
+/* Returns this cluster's gateway addresses: the configured ones, or else the members' own. */
 static uint32_t own_gateways(const struct context *c, const struct bridge *of,
                              const struct bytes **ret, struct arena *mem)
 {
@@ -84,7 +85,7 @@ bool greeting_say(struct bridges *b, struct context *c, struct turn *t, const st
     return can;
 }
 
-/* ---- the other end ---- */
+/* ---- the accepting side ---- */
 
 static void send_refusal(struct turn *t, const struct event_frame *e,
                          const struct bridge_refused *refused)
@@ -116,7 +117,7 @@ static bool proves(const struct bridge_hello *hello, const struct ulid *cluster)
     return good;
 }
 
-/* Why this cluster may not join by this invitation; NULL: it may. */
+/* Returns why the cluster may not join with this invitation, or NULL. */
 static const char *what_speaks_against(const struct turn *t, const struct bridge *b,
                                        const struct bridge_hello *hello, const struct ulid *cluster)
 {
@@ -127,8 +128,8 @@ static const char *what_speaks_against(const struct turn *t, const struct bridge
     return proves(hello, cluster) ? NULL : "this is not the token's key";
 }
 
-/* The bridge that a hello is for: one that there is with this cluster, or an invitation that it may take. False: the
- * sender was told why not. */
+/* Finds the bridge for a hello: an existing bridge to that cluster, or a valid invitation. Otherwise sends a refusal
+ * and returns false. */
 static bool find_bridge(struct turn *t, const struct event_frame *e,
                         const struct bridge_hello *hello, const struct ulid *cluster,
                         struct bridge *ret, struct arena *mem)
@@ -138,7 +139,7 @@ static bool find_bridge(struct turn *t, const struct event_frame *e,
     if (known && key32_is_zero(&hello->invite))
         return true;
     if (known && key32_compare(&ret->row.invite, &hello->invite) == 0)
-        return true; /* its answer was lost, or another gateway of it joins, too */
+        return true; /* The welcome was lost, or a second gateway of that cluster is joining. */
     if (known) {
         greeting_refuse(t, e, /* final= */ true, /* ended= */ false,
                         "there is a bridge between these two clusters already");
@@ -148,7 +149,7 @@ static bool find_bridge(struct turn *t, const struct event_frame *e,
         bool ended = bridge_rows_ended(t, cluster) && key32_is_zero(&hello->invite);
         const char *why = ended ? "the bridge was removed" : "no such bridge is known here";
 
-        /* An invitation may be on its way to this gateway. */
+        /* The invitation may not have reached this gateway yet. */
         send_refusal(t, e,
                      &(struct bridge_refused){.why = bytes_str(why),
                                               .final = ended,
@@ -185,7 +186,7 @@ static bool same_texts(const struct bytes *a, uint32_t a_n, const struct bytes *
     return a_n == b_n && i == a_n;
 }
 
-/* Where the other side is now; the address that is in use stays among them. */
+/* Stores the other side's advertised gateways. The address in use (`used`, may be NULL) stays in the list. */
 static void learn_gateways(struct bridge *b, const struct bytes *told, uint32_t told_n,
                            const char *used, struct arena *mem)
 {
@@ -208,7 +209,8 @@ static void learn_gateways(struct bridge *b, const struct bytes *told, uint32_t 
     b->row.gateways_n = n;
 }
 
-/* It is its own word, and the connection tells whose. Of an earlier version there is none. */
+/* Returns the relay CA if it is valid. It is self-signed; the connection authenticates its sender. Earlier versions
+ * send none. */
 static const struct mesh_authority_row *checked_relay(const struct mesh_authority_row *row,
                                                       const struct ulid *cluster)
 {
@@ -257,7 +259,7 @@ static void welcome(struct bridges *b, struct context *c, struct turn *t,
     buf_deinit(&out);
 }
 
-/* Fresh ones are bounded, since each has to be checked. */
+/* Hellos are rate limited, because each costs signature checks. */
 static bool is_read(struct bridges *b, const struct turn *t)
 {
     if (t->now_us >= b->hellos_us + KITH_SEC) {
@@ -267,8 +269,8 @@ static bool is_read(struct bridges *b, const struct turn *t)
     return b->hellos++ < BRIDGES_HELLOS;
 }
 
-/* The invitation is this cluster's, if it was nobody's until now: that is decided once, whichever gateways are asked.
- * It says hello again, and finds the row. */
+/* Proposes to assign the unused invitation to the joining cluster. That is decided only once, regardless of which
+ * gateways receive hellos. A repeated hello then finds the updated row. */
 static void let_in(struct key_store *store, struct context *c, struct turn *t,
                    const struct event_frame *e, const struct bridge *of)
 {
@@ -306,7 +308,8 @@ void greeting_hear(struct bridges *b, struct key_store *store, struct context *c
                             "this host's key was revoked by its cluster");
         } else {
             of.row.cluster = from->cluster;
-            if (joins) /* from then on no single node says who its cluster's issuer is */
+            /* Pinned at the join, so that no single node can change its cluster's issuer later. */
+            if (joins)
                 of.row.issuer = hello.issuer;
             of.row.gateway = hello.gateway;
             of.row.relay = checked_relay(hello.relay, &from->cluster);
@@ -315,7 +318,7 @@ void greeting_hear(struct bridges *b, struct key_store *store, struct context *c
             if (joins) {
                 let_in(store, c, t, e, &of);
             } else {
-                bridge_rows_put(c, t, &of); /* nothing, mostly */
+                bridge_rows_put(c, t, &of); /* Usually unchanged. */
                 welcome(b, c, t, e, from, &of, &mem);
             }
         }
@@ -323,7 +326,7 @@ void greeting_hear(struct bridges *b, struct key_store *store, struct context *c
     arena_deinit(&mem);
 }
 
-/* ---- answers ---- */
+/* ---- responses to a hello ---- */
 
 void greeting_welcomed(struct context *c, struct turn *t, struct bridge_link *k,
                        struct bytes payload)
@@ -343,12 +346,13 @@ void greeting_welcomed(struct context *c, struct turn *t, struct bridge_link *k,
         b.row.relay = checked_relay(says.relay, &k->cluster);
         b.row.place = residency_place(says.place, &b.row.cluster, &b.row.issuer, &mem);
         learn_gateways(&b, says.gateways, says.gateways_n, k->uri, &mem);
-        bridge_rows_put(c, t, &b); /* nothing, mostly */
+        bridge_rows_put(c, t, &b); /* Usually unchanged. */
     }
     arena_deinit(&mem);
 }
 
-/* The other side has had the time to hear of its own token. It is asked on all the same, should it need longer. */
+/* Whether the other side still does not know its own token after INVITE_SPREAD. Hellos continue, in case it needs
+ * longer. */
 static bool is_lost(const struct turn *t, const struct bridge *of,
                     const struct bridge_refused *says)
 {
@@ -363,8 +367,8 @@ void greeting_refused(struct bridges *b, struct context *c, struct turn *t, stru
     struct bridge_refused says;
     struct wire_error err;
     struct bridge of;
-    bool greets =
-        !k->up; /* else the other gateway is another one than it was, and hears a hello now */
+    /* If the link was up, the remote gateway has lost it and needs a new hello. */
+    bool greets = !k->up;
 
     k->up = false;
     if (k->uri && !bridge_refused_decode(&says, payload, &mem, &err) &&

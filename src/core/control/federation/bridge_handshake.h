@@ -9,18 +9,18 @@
  */
 #include "core/control/federation/bridges.h"
 
-/* True: sent. False: this peer has no certificate or keys yet. */
+/* Sends a hello. Returns false if this host has no certificate or keys yet. */
 bool greeting_say(struct bridges *b, struct context *c, struct turn *t, const struct bridge *of,
                   struct bridge_link *k);
-/* bridge_hello: makes a link of the connection, or says why not. */
+/* Handles bridge_hello: creates a link for the connection, starts a join, or refuses. */
 void greeting_hear(struct bridges *b, struct key_store *store, struct context *c, struct turn *t,
                    const struct event_frame *e, const struct frame *frame);
-/* bridge_welcome and bridge_refused, to a link that this side made. */
+/* Handle bridge_welcome and bridge_refused on an outgoing link. */
 void greeting_welcomed(struct context *c, struct turn *t, struct bridge_link *k,
                        struct bytes payload);
 void greeting_refused(struct bridges *b, struct context *c, struct turn *t, struct bridge_link *k,
                       struct bytes payload);
-/* To a frame that came by e->route. */
+/* Sends bridge_refused in response to the frame, if it came over an incoming connection. */
 void greeting_refuse(struct turn *t, const struct event_frame *e, bool final, bool ended,
                      const char *why);
 

@@ -10,50 +10,52 @@
 #define BRIDGE_LINKS_MAX 256u
 
 struct bridge_link {
-    char name[BRIDGE_NAME_MAX + 1]; /* of the bridge */
-    struct ulid cluster, node;      /* at the other end; node is zero until that one was heard */
-    char *uri;                      /* where it is, when this side made the connection; else NULL */
-    char *from;                     /* where it came from, when the other one did; else NULL */
-    uint64_t route;                 /* likewise */
-    struct key32 key;               /* of its frames; likewise */
-    struct key32 gate;              /* when this side made it: CURVE public key at the other end */
-    bool up;                        /* hello and welcome are over */
-    bool refused;                   /* and that was said */
+    char name[BRIDGE_NAME_MAX + 1]; /* The bridge's name. */
+    struct ulid cluster, node;      /* The remote end; `node` is zero until its first frame. */
+    char *uri;                      /* Outgoing link: the remote address. Otherwise NULL. */
+    char *from;                     /* Incoming link: the source address. Otherwise NULL. */
+    uint64_t route;                 /* Incoming link: the route for replies. */
+    struct key32 key;               /* Incoming link: the sender's key. */
+    struct key32 gate;              /* Outgoing link: the remote CURVE public key. */
+    bool up;                        /* The handshake is complete. */
+    bool refused;                   /* A refusal was logged. */
     kith_time made_us;
-    kith_time hello_us;     /* when the last one was sent */
-    kith_time trip_us;      /* until it was answered */
-    kith_time heard_us;     /* last */
-    kith_time beat_us;      /* when this side last said what it has */
-    uint64_t told, offered; /* digests: what that was, and what the other side has */
+    kith_time hello_us;     /* When the last hello was sent. */
+    kith_time trip_us;      /* From hello to welcome. */
+    kith_time heard_us;     /* When the last frame arrived. */
+    kith_time beat_us;      /* When the last heartbeat was sent. */
+    uint64_t told, offered; /* Of the exports, from the last heartbeats. */
     uint32_t offered_n;
-    bool calls, relays; /* through gateways: from here, as was said last; from there */
-    uint32_t free;      /* as in bridge_state_row */
-    uint32_t revoked_n; /* of this cluster's nodes, as was said last */
-    uint64_t wants;     /* hash of what was said of topics (crossing.h) */
+    /* Whether calls pass through gateways, according to the last heartbeat sent and received. */
+    bool calls, relays;
+    uint32_t free;      /* The remote cluster's free CPU, as in bridge_state_row. */
+    uint32_t revoked_n; /* Length of the revocation list last sent. */
+    uint64_t wants;     /* Hash of the topic patterns last sent (crossing.h). */
     kith_time wants_us;
-    kith_time differs_us; /* that is not what is here, since then; 0: it is, or nothing was said */
+    kith_time differs_us; /* Since when the imports differ from remote_digest; otherwise 0. */
     kith_time asked_us;
 };
 
-struct bridge_links { /* a zeroed one is valid and empty */
+struct bridge_links { /* A zeroed struct is valid and empty. */
     struct bridge_link items[BRIDGE_LINKS_MAX];
     uint32_t count;
 };
 
-void bridge_links_free(struct bridge_links *l); /* NULL is fine */
+void bridge_links_free(struct bridge_links *l); /* Accepts NULL. */
 
-/* A new one of this bridge; all else is zero. NULL: there are too many. Pointers to others stay good. */
+/* Adds a link with only its name and cluster set. Returns NULL if the table is full. Pointers to other links stay
+ * valid. */
 struct bridge_link *bridge_links_add(struct bridge_links *l, const struct bridge *b);
-/* The last one takes its place. */
+/* Moves the last link into the freed position. */
 void bridge_links_drop(struct bridge_links *l, struct bridge_link *k);
-/* Whom a frame is from; NULL: nobody known. */
+/* Returns the link that a frame arrived on, or NULL. */
 struct bridge_link *bridge_links_find(struct bridge_links *l, const struct event_frame *e);
-/* The one that this peer makes for this bridge; NULL: none. */
+/* Returns this host's outgoing link for the bridge, or NULL. */
 struct bridge_link *bridge_links_made(struct bridge_links *l, struct bytes name);
-/* Any of this bridge is up. */
+/* Returns any established link of the bridge, or NULL. */
 const struct bridge_link *bridge_links_up(const struct bridge_links *l, struct bytes name);
 
-/* The other side calls services of this one through it. */
+/* Whether the other side calls this cluster's services through this host. */
 bool bridge_links_relay(const struct bridge_links *l, struct bytes name);
 
 void bridge_link_send(struct turn *t, const struct bridge_link *k, enum wire_kind kind,

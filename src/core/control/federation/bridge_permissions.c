@@ -22,7 +22,7 @@ bool bridge_may_own(const struct rolebook *roles, struct bytes bridge, enum acce
     struct authority_subject who;
     struct buf here = {0};
 
-    if (rolebook_bridge(roles, bridge, &who)) /* the default is about all names alike */
+    if (rolebook_bridge(roles, bridge, &who)) /* The default role treats all names alike. */
         buf_printf(&here, BYTES_FMT "@" BYTES_FMT, BYTES_ARG(name), BYTES_ARG(bridge));
     bool does = may(&who, right, authority_one(kind, buf_bytes(&here)), /* why= */ NULL);
 
@@ -30,7 +30,7 @@ bool bridge_may_own(const struct rolebook *roles, struct bytes bridge, enum acce
     return does;
 }
 
-/* ---- in words ---- */
+/* ---- explaining a decision ---- */
 
 struct question {
     const struct context *context;
@@ -41,7 +41,7 @@ struct question {
     struct arena mem;
 };
 
-/* Whether the bridge carries such a thing at all, whatever roles say; the other functions have the same answers. */
+/* Whether the bridge would carry the object, regardless of roles. This must agree with the checks that enforce it. */
 enum offer { OFFER_NEVER, OFFER_NOT_EXPORTED, OFFER_STAYS, OFFER_EXPORTED, OFFER_ITS_OWN };
 
 static enum offer offer_of(bool exported, bool leaves)
@@ -125,7 +125,8 @@ static bool is_in_realm(const struct question *q, const struct realm_row *r)
     }
 }
 
-/* Who stands by has a copy; who is active decides, too. Empty: no realm gives it that. */
+/* Returns the name of a realm that grants the permission, or an empty string. A standby cluster may read its copy;
+ * the active cluster may also write. */
 static struct bytes realm_giving(struct question *q, const struct turn *t)
 {
     struct row row = {0};

@@ -21,12 +21,12 @@
 
 bool bridge_may(const struct rolebook *roles, struct bytes bridge, enum access_right right,
                 enum object_kind kind, struct bytes name);
-/* The same of NAME@CLUSTER. */
+/* As bridge_may(), for the other cluster's own object NAME@CLUSTER. */
 bool bridge_may_own(const struct rolebook *roles, struct bytes bridge, enum access_right right,
                     enum object_kind kind, struct bytes name);
 
-/* For `kith can`: by realms, the role, exports and residency rules together. `need` is about one thing. One sentence is
- * appended to `text`; *ret has a role only where a rule of it decided. */
+/* For `kith can`: evaluates realms, the role, exports and residency rules together. `need` must name a single
+ * object. Appends one sentence to `text`. *ret names a role only if one of its rules decided. */
 void bridge_permissions_explain(const struct context *c, const struct turn *t,
                                 const struct bridge *of, const struct access_rule *need,
                                 struct authority_verdict *ret, struct buf *text);

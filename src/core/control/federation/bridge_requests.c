@@ -12,7 +12,7 @@ static void not_now(struct turn *t, const struct incoming *in)
     turn_fail(t, in, FAIL_CODE_NOT_READY, "this host cannot store the change now");
 }
 
-/* This cluster can have bridges. */
+/* Fails the request and returns false if this cluster cannot have bridges. */
 static bool is_able(struct bridges *b, const struct context *c, struct turn *t,
                     const struct incoming *in)
 {
@@ -40,7 +40,8 @@ static bool is_pattern(struct bytes text)
     return text.len > 0;
 }
 
-/* The lists that a person gives; *ret_uris is in mem. */
+/* Validates the user's exports and gateway addresses, and stores them in *ret, using mem. On error, fails the
+ * request and returns false. */
 static bool read_lists(struct turn *t, const struct incoming *in, const struct bytes *exports,
                        uint32_t exports_n, const struct bytes *gateways, uint32_t gateways_n,
                        struct bridge_row *ret, struct arena *mem)
@@ -71,14 +72,14 @@ static bool read_lists(struct turn *t, const struct incoming *in, const struct b
     return true;
 }
 
-/* It has not come about: the other side has refused its token, or not taken it yet. */
+/* Whether the other side has refused the token, or has not accepted it yet. */
 static bool only_tries(const struct bridge *b)
 {
     return b->row.why.len || !key32_is_zero(&b->row.secret);
 }
 
-/* The name can be used: by no bridge, by an invitation that nobody took, by a token that was refused, or by one for
- * `cluster`, which is joined by another one now (NULL: none is). */
+/* A name is available if it is unused, or belongs to an unused invitation, a refused join, or an incomplete join of
+ * `cluster` (may be NULL). Otherwise fails the request. */
 static bool is_free(struct turn *t, const struct incoming *in, struct bytes name,
                     const struct ulid *cluster, struct arena *mem)
 {
@@ -161,7 +162,7 @@ void bridge_invite(struct bridges *b, struct context *c, struct turn *t, const s
     if (invite_bridge_decode(&request, in->payload, &mem, &err))
         reply_bad(t, in, &err);
     else if (!is_able(b, c, t, in) || !is_free(t, in, request.name, /* cluster= */ NULL, &mem))
-        ; /* and it was told so */
+        ; /* The error response has been sent. */
     else if (bytes_equal(request.name, c->cluster_name))
         turn_fail(t, in, FAIL_CODE_REJECTED,
                   BYTES_FMT " is the name of this cluster: give the name of the other cluster",
@@ -183,7 +184,7 @@ static void done(struct turn *t, const struct incoming *in, const char *text)
     buf_deinit(&out);
 }
 
-/* What is wrong with a token here; NULL: nothing. */
+/* Returns why the token cannot be used in this cluster, or NULL. */
 static const char *refusal(const struct context *c, const struct turn *t,
                            const struct bridge_token *token, struct bytes name, struct arena *mem)
 {
@@ -254,7 +255,7 @@ void bridge_join(struct bridges *b, struct context *c, struct turn *t, const str
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "this is not a token from `kith bridge new`: %s",
                   err.why);
     else if (!is_able(b, c, t, in))
-        ; /* and it was told so */
+        ; /* The error response has been sent. */
     else if (is_full(t))
         turn_fail(t, in, FAIL_CODE_REJECTED, "the limit of %u bridges is reached", BRIDGES_MAX);
     else
@@ -298,7 +299,7 @@ static const char *bad_streams(const struct bytes *list, uint32_t n, const char 
     return NULL;
 }
 
-/* What of a person's words is none; NULL: all can be. */
+/* Returns an error message for the first invalid name or pattern, or NULL. */
 static const char *bad_export(const struct export_bridge *request, struct arena *mem)
 {
     struct pattern pattern;

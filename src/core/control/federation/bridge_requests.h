@@ -3,7 +3,7 @@
 /* Handles requests about bridges. They are already authorized. */
 #include "core/control/federation/bridges.h"
 
-/* Message invite_bridge: a row that waits for the other cluster, and what its token needs. */
+/* Handles invite_bridge: writes an invitation row, and responds with the data for its token. */
 void bridge_invite(struct bridges *b, struct context *c, struct turn *t, const struct incoming *in);
 void bridge_join(struct bridges *b, struct context *c, struct turn *t, const struct incoming *in);
 void bridge_finish(struct context *c, struct turn *t, const struct incoming *in); /* end_bridge */

@@ -9,7 +9,7 @@
 #include "core/wire/gen/bridge.h"
 
 #define BRIDGES_MAX     64u
-#define BRIDGE_NAME_MAX 16u /* with a service's name before it a lookup has to find room for it */
+#define BRIDGE_NAME_MAX 16u /* SERVICE@BRIDGE must fit into a lookup name. */
 
 struct context;
 
@@ -21,24 +21,25 @@ struct bridge {
 /* 1 to BRIDGE_NAME_MAX lower case letters, digits and inner hyphens. */
 bool bridge_name_ok(struct bytes name);
 
-/* For each, ended ones too, in order of name: `*row` is zeroed before the first. All of *ret is in mem. */
+/* Iterates over all bridges in order of name, including removed ones. Zero `*row` before the first call. *ret is
+ * allocated in mem. */
 bool bridge_rows_next(const struct turn *t, struct row *row, struct bridge *ret, struct arena *mem);
-/* False: there is none, or it was ended. */
+/* These return false if there is no such bridge, or if it was removed. */
 bool bridge_rows_find(const struct turn *t, struct bytes name, struct bridge *ret,
                       struct arena *mem);
 bool bridge_rows_of_cluster(const struct turn *t, const struct ulid *cluster, struct bridge *ret,
                             struct arena *mem);
-/* Who has the secret of this key may join; likewise those that somebody has joined. */
+/* Finds the bridge whose invitation has this public key, even if the invitation was used. */
 bool bridge_rows_of_invite(const struct turn *t, const struct key32 *invite, struct bridge *ret,
                            struct arena *mem);
-/* The other side said no for good, or did not know the token for as long as that lasted: it is asked no more. */
+/* Whether to stop connecting: the other side refused permanently, or did not recognize the token before it expired. */
 bool bridge_rows_refused(const struct turn *t, const struct bridge *b);
-/* There was one with this cluster, and none now. */
+/* Whether a bridge to this cluster was removed. */
 bool bridge_rows_ended(const struct turn *t, const struct ulid *cluster);
 
 /* As context_put(). */
 int bridge_rows_put(struct context *c, struct turn *t, const struct bridge *b);
-/* It is no more; what came by it goes, too. */
+/* Marks the bridge as removed, and deletes its imports. */
 int bridge_rows_end(struct context *c, struct turn *t, const struct bridge *b);
 
 #endif

@@ -56,7 +56,7 @@ static enum bridge_phase phase_of(const struct bridge_row *row, uint32_t carrier
     return key32_is_zero(&row->secret) ? BRIDGE_PHASE_DOWN : BRIDGE_PHASE_JOINING;
 }
 
-/* What the bridge exports, and services whose own files say so. */
+/* Lists the bridge's exports, and the services that their own specification exports. */
 static void add_exports(const struct context *c, const struct bridge *b, struct bridge_info *ret,
                         struct arena *mem)
 {
@@ -76,7 +76,7 @@ static void add_exports(const struct context *c, const struct bridge *b, struct 
     }
 }
 
-/* Which streams there are only the message bus knows: so these are the words by which they are exported. */
+/* Lists withheld streams or queues by their export patterns, because only the message bus knows which of them exist. */
 static void add_held_messages(const struct bridge *b, const struct residency_row *rules,
                               const struct bytes *names, uint32_t n, struct bytes *held,
                               uint32_t *held_n, struct arena *mem)
@@ -91,7 +91,7 @@ static void add_held_messages(const struct bridge *b, const struct residency_row
     }
 }
 
-/* The other way: queues of that cluster, which a rule names as QUEUE@CLUSTER, get no messages from this one. */
+/* Lists remote queues that this cluster may not send to, because a rule names them as QUEUE@CLUSTER. */
 static void add_held_abroad(const struct bridge *b, const struct residency_row *rules,
                             const struct residency_rule *rule, struct bytes *held, uint32_t *held_n,
                             struct arena *mem)
@@ -112,7 +112,7 @@ static void add_held_abroad(const struct bridge *b, const struct residency_row *
     }
 }
 
-/* What is exported, and kept by a residency rule or the other cluster's role. */
+/* Lists the exports that a residency rule or the other cluster's role withholds. */
 static void add_held(const struct endpoint_set *ep, const struct context *c, const struct turn *t,
                      const struct bridge *b, struct bridge_info *ret, struct arena *mem)
 {

@@ -67,7 +67,7 @@ bool bridge_state_first(const struct turn *t, const struct members *members, str
             continue;
         uint32_t rank = gateways_rank(members, bridge, &m->id);
 
-        /* The other side may have connected with none of the carriers; the rest have one rank. */
+        /* The other side may be connected only to non-carriers, which all have the same rank. The id breaks ties. */
         if (!first || rank < first_rank ||
             (rank == first_rank && ulid_compare(&m->id, &first->id) < 0)) {
             first = m;
@@ -78,7 +78,7 @@ bool bridge_state_first(const struct turn *t, const struct members *members, str
     return first && ulid_equal(&first->id, self);
 }
 
-/* Smaller changes are not worth a row. */
+/* Smaller changes of the free CPU percentage are not written. */
 #define STEP 10u
 
 static bool differs(uint32_t a, uint32_t b)
@@ -132,7 +132,8 @@ uint32_t bridge_state_free(const struct turn *t, const struct members *members)
     }
     if (!hosts)
         return 0;
-    return busy < 250 * hosts ? 101 - 100 * busy / (250 * hosts) : 1; /* loads.h: in 250ths */
+    /* loads.h reports 250 for full load. */
+    return busy < 250 * hosts ? 101 - 100 * busy / (250 * hosts) : 1;
 }
 
 void bridge_state_peers(struct endpoint_set *ep, const struct context *c, const struct turn *t,

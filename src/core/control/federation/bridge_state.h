@@ -13,25 +13,25 @@ struct bridge_link;
 struct endpoint_set;
 struct context;
 
-/* What this peer is; up NULL: it is not connected. `relays`: the other side says that it calls services through it; for
- * RELAYS_SILENT after it was heard last that still holds. */
+/* Updates this host's row. `up` is NULL if it is not connected. `relays` means that the other side calls services
+ * through this host; the flag stays set for RELAYS_LINGER after a disconnect. */
 void bridge_state_say(struct context *c, struct turn *t, struct bytes bridge,
                       const struct bridge_link *up, bool relays);
-/* What a member says; false: nothing, or it does not live. */
+/* Reads a member's row. Returns false if it has none or is not alive. */
 bool bridge_state_of(const struct turn *t, const struct member *m, struct bytes bridge,
                      struct bridge_state_row *ret, struct arena *mem);
-/* Any that lives is connected. */
+/* Whether any live member is connected. */
 bool bridge_state_any(const struct turn *t, const struct members *members, struct bytes bridge);
-/* Another one than `self` that is; false: none. */
+/* Finds a connected member other than `self`. Returns false if there is none. */
 bool bridge_state_carrier(const struct turn *t, const struct members *members, struct bytes bridge,
                           const struct ulid *self, struct ulid *ret);
-/* This one is, and of those that are the first. */
+/* Whether `self` ranks first among the connected members. */
 bool bridge_state_first(const struct turn *t, const struct members *members, struct bytes bridge,
                         const struct ulid *self);
 
-/* How much of its processors this cluster has free, as bridge_state_row has it. */
+/* Returns this cluster's free CPU in percent, plus 1; 0 if unknown. */
 uint32_t bridge_state_free(const struct turn *t, const struct members *members);
-/* How far the other clusters are, and how busy, for those that may answer in this one's place. */
+/* Passes the round-trip time and free CPU of the remote clusters to failover.h. */
 void bridge_state_peers(struct endpoint_set *ep, const struct context *c, const struct turn *t,
                         const struct bridge *list, uint32_t n);
 

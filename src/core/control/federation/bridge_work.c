@@ -20,7 +20,7 @@ static uint32_t add_held(struct outflow_item *list, uint32_t n, const char *kind
     return n;
 }
 
-/* Services, streams and queues that are exported, and that a rule keeps here. */
+/* Records the exported services, streams and queues that a rule withholds in the audit log. */
 static void tell_held(struct bridge_work *w, const struct context *c, const struct turn *t,
                       const struct bridge *of, const struct residency_row *rules, struct arena *mem)
 {
@@ -69,7 +69,7 @@ void bridge_work_beat(struct turn *t, struct bridge_link *k, const struct bridge
                                .free = w->free};
     struct buf out = {0};
 
-    if (k->revoked_n != w->revoked_n) { /* they never become less */
+    if (k->revoked_n != w->revoked_n) { /* The list only grows, so comparing lengths is enough. */
         says.revoked = w->revoked;
         k->revoked_n = says.revoked_n = w->revoked_n;
     }
@@ -105,7 +105,6 @@ void bridge_link_ask(struct turn *t, struct bridge_link *k)
     arena_deinit(&mem);
 }
 
-/* When this peer may ask what differs: the first carrier at once, others each a little later. */
 kith_time bridge_link_ask_at(const struct context *c, const struct bridge_link *k)
 {
     bool first = gateways_rank(c->catalog.members, bytes_str(k->name), &c->self) == 0;

@@ -96,7 +96,7 @@ const struct exports *bridges_exports(struct bridges *b, struct bytes name)
     return &bridges_work(b, name)->exports;
 }
 
-/* ---- what happens ---- */
+/* ---- events ---- */
 
 void bridges_link(struct bridges *b, const struct event_link *link)
 {
@@ -125,7 +125,7 @@ bool bridges_checked(struct bridges *b, const struct event_checked *e)
     return i < b->works_n;
 }
 
-/* ---- what is due ---- */
+/* ---- periodic work ---- */
 
 static kith_time silent_at(const struct bridge_link *k)
 {
@@ -134,7 +134,8 @@ static kith_time silent_at(const struct bridge_link *k)
     return last_us + BRIDGES_SILENT + 3 * k->trip_us;
 }
 
-/* The side that joined makes connections; the other one when no member of it has any. */
+/* The side that joined connects. The inviting side does so only after none of its members was connected for
+ * BRIDGES_DIAL_BACK. */
 static bool may_dial(const struct bridge_work *w, const struct context *c, const struct turn *t,
                      const struct bridge *of)
 {
@@ -144,7 +145,7 @@ static bool may_dial(const struct bridge_work *w, const struct context *c, const
     return of->row.dials || (w->alone_us && t->now_us >= w->alone_us + BRIDGES_ALONE);
 }
 
-/* Notes since when no member hears the other side. Returns when that matters next. */
+/* Tracks since when no member is connected to the other side. Returns the next deadline. */
 static kith_time watch_silence(struct bridge_work *w, struct context *c, struct turn *t,
                                const struct bridge *of)
 {
@@ -177,8 +178,8 @@ static void dial(struct bridges *b, struct bridge_work *w, struct context *c, st
     greeting_say(b, c, t, of, k);
 }
 
-/* Drops those of this bridge that are silent or refused, that are with another cluster than it is now, and whose node
- * counts no longer. */
+/* Drops the bridge's links that timed out, were refused, lead to a different cluster than the bridge now does, or
+ * whose node was revoked. */
 static void drop_silent(struct bridge_links *l, const struct turn *t, const struct bridge *of)
 {
     for (uint32_t i = l->count; i-- > 0;) {
@@ -191,7 +192,7 @@ static void drop_silent(struct bridge_links *l, const struct turn *t, const stru
     }
 }
 
-/* What one link has to say. Returns when it has more. */
+/* Sends the hello, heartbeat, topic patterns or pull that is due on a link. Returns the next deadline. */
 static kith_time serve(struct bridges *b, const struct bridge_work *w, struct context *c,
                        struct turn *t, const struct bridge *of, struct bridge_link *k)
 {
@@ -214,7 +215,7 @@ static kith_time serve(struct bridges *b, const struct bridge_work *w, struct co
         return at_us;
     if (t->now_us < bridge_link_ask_at(c, k))
         return kith_time_min(at_us, bridge_link_ask_at(c, k));
-    if (!bridge_link_differs(t, k)) { /* another gateway asked */
+    if (!bridge_link_differs(t, k)) { /* Another gateway has pulled meanwhile. */
         k->differs_us = k->asked_us = 0;
         return at_us;
     }
@@ -229,7 +230,7 @@ static kith_time carry(struct bridges *b, const struct endpoint_set *ep, struct 
 
     drop_silent(b->links, t, of);
     if (ulid_is_zero(&of->row.cluster))
-        return KITH_NEVER; /* nobody has joined yet */
+        return KITH_NEVER; /* An invitation that is still unused. */
     if (!bridge_links_made(b->links, of->name) && may_dial(w, c, t, of))
         dial(b, w, c, t, of);
     const struct bridge_link *up = bridge_links_up(b->links, of->name);
@@ -259,7 +260,7 @@ static kith_time carry(struct bridges *b, const struct endpoint_set *ep, struct 
     return at_us;
 }
 
-/* Those whose bridge is no more; the other side is told. */
+/* Drops the links of removed bridges, and notifies the other side. */
 static void drop_ended(struct bridges *b, struct context *c, struct turn *t)
 {
     struct arena mem = {0};
@@ -282,7 +283,7 @@ static void drop_ended(struct bridges *b, struct context *c, struct turn *t)
     arena_deinit(&mem);
 }
 
-/* Where this cluster is is said with the hello: when that changes it is said again. */
+/* The handshake carries the cluster's location, so a change of location drops all links. */
 static void say_place_again(struct bridges *b, const struct turn *t)
 {
     struct residency_row row;
@@ -297,7 +298,7 @@ static void say_place_again(struct bridges *b, const struct turn *t)
     arena_deinit(&mem);
 }
 
-/* Others may connect as long as there is a bridge, and this peer is one that carries any. */
+/* Opens or closes the socket on which other clusters connect. */
 static void open_socket(struct bridges *b, struct turn *t, bool wanted)
 {
     struct effect effect = {.kind = EFFECT_GATEWAY};
@@ -339,7 +340,8 @@ kith_time bridges_settle(struct bridges *b, struct endpoint_set *ep, struct key_
     say_place_again(b, t);
     b->at_us = KITH_NEVER;
     b->stale = false;
-    struct bridge *list = arena_array(&mem, BRIDGES_MAX, sizeof(*list)); /* rows change meanwhile */
+    /* A copy, because rows change below. */
+    struct bridge *list = arena_array(&mem, BRIDGES_MAX, sizeof(*list));
 
     while (n < BRIDGES_MAX && bridge_rows_next(t, &row, &list[n], &mem)) {
         any = any || t->wall_us < list[n].row.ended_ms * KITH_MS + BRIDGES_REMEMBERED;

@@ -23,34 +23,36 @@
 #include "core/control/federation/replication.h"
 #include "core/control/federation/standby/realms.h"
 
-#define BRIDGES_BEAT   (1 * KITH_SEC)
-#define BRIDGES_SILENT (3 * KITH_SEC) /* and three round trips: the other end is gone */
-#define BRIDGES_AGAIN  (1 * KITH_SEC) /* a hello, or a question, that was not answered */
-#define BRIDGES_JOIN   (250 * KITH_MS) /* instead, of a hello with a token: it is decided meanwhile */
-#define BRIDGES_GATHER (200 * KITH_MS) /* a change behind another one is told so much later */
-#define BRIDGES_LOOK   (10 * KITH_SEC) /* what is exported is looked at again though no row changed */
+#define BRIDGES_BEAT (1 * KITH_SEC)
+/* A link is dead after this plus three round trips of silence. */
+#define BRIDGES_SILENT (3 * KITH_SEC)
+#define BRIDGES_AGAIN  (1 * KITH_SEC) /* Retry interval of hellos and pulls. */
+/* Retry interval of a hello while its join is being decided. */
+#define BRIDGES_JOIN   (250 * KITH_MS)
+#define BRIDGES_GATHER (200 * KITH_MS) /* Minimum time between rebuilds of the exports. */
+#define BRIDGES_LOOK   (10 * KITH_SEC) /* The exports are rebuilt this often even without changes. */
 #define BRIDGES_ALONE  (5 * KITH_SEC)
-/* After its end others can still connect, to hear of it. */
+/* Connections are accepted for this long after a bridge's removal, so that the other side learns of it. */
 #define BRIDGES_REMEMBERED (24 * KITH_HOUR)
-#define BRIDGES_LATER      (300 * KITH_MS) /* another carrier may ask first */
-#define BRIDGES_HELLOS     20u /* read a second: each costs three checks of signatures */
+#define BRIDGES_LATER      (300 * KITH_MS) /* Lets the first carrier pull first. */
+#define BRIDGES_HELLOS     20u             /* Each hello costs three signature checks. */
 
-struct bridges {                  /* a zeroed one is valid and empty */
-    struct key32 identity, curve; /* public keys of this peer; curve is zero until it is needed */
-    struct curve_pair gate;       /* of this cluster's gateways, made of this ring's secret: */
+struct bridges {                  /* A zeroed struct is valid and empty. */
+    struct key32 identity, curve; /* This host's public keys; `curve` is derived on first use. */
+    struct curve_pair gate; /* Shared by this cluster's gateways; derived from the secret `ring`. */
     struct key32 ring;
-    uint64_t place; /* hash of the place that was said */
-    bool open;      /* others may connect */
-    bool fresh;     /* rows or members changed */
-    bool stale;     /* what is exported may be something else */
+    uint64_t place; /* Hash of the location that was sent in handshakes. */
+    bool open;      /* The gateway socket is listening. */
+    bool fresh;     /* bridges_settle() must run. */
+    bool stale;     /* The exports may have changed. */
     kith_time at_us;
     struct bridge_work *works;
     uint32_t works_n;
-    struct bridge_links *links; /* NULL: no bridge was ever carried */
+    struct bridge_links *links; /* NULL until there is a bridge. */
     struct relays relays;
     struct probing probing;
     struct realms realms;
-    struct key_store *store; /* borrowed: who decides about votes */
+    struct key_store *store; /* Borrowed; runs the consensus on realm votes. */
     struct crossing_arrived arrived;
     struct reading reading;
     struct replication parcels;
@@ -61,22 +63,23 @@ struct bridges {                  /* a zeroed one is valid and empty */
 void bridges_deinit(struct bridges *b);
 void bridges_start(struct bridges *b, const struct event_start *start);
 
-/* Any row changed. True: bridges_settle() has something to do. */
+/* Call for every changed row. Returns true if bridges_settle() has work. */
 bool bridges_row(struct bridges *b, const struct row *row, kith_time now_us);
-/* A connection of this peer went down: another gateway is tried at once. */
+/* Drops an outgoing link whose connection went down, so that another gateway is tried immediately. */
 void bridges_link(struct bridges *b, const struct event_link *link);
-/* Answer to a check; false: of another part. */
+/* Handles a check result. Returns false if it belongs to another module. */
 bool bridges_checked(struct bridges *b, const struct event_checked *e);
-/* Returns when to come again. */
+/* Does the work that is due on all bridges. Returns the time of the next call. */
 kith_time bridges_settle(struct bridges *b, struct endpoint_set *ep, struct key_store *store,
                          struct context *c, struct turn *t);
 
-/* What this peer keeps of the bridge called so. */
+/* Returns the runtime state of the named bridge, creating it if needed. */
 struct bridge_work *bridges_work(struct bridges *b, struct bytes name);
-/* What the other side was told last, as far as this peer knows. */
+/* Returns the exports that this host last built for the bridge. */
 const struct exports *bridges_exports(struct bridges *b, struct bytes name);
 
-/* The keys of this cluster's gateways; false: there are none, since it is without keys, or this peer not in it yet. */
+/* Gets the key pair of this cluster's gateways. Returns false if the cluster has no keys, or this host has not
+ * joined it yet. */
 bool bridges_gate(struct bridges *b, const struct turn *t, struct curve_pair *ret);
 
 #endif

@@ -9,7 +9,7 @@
 
 #include <string.h>
 
-#define OVERHEAD 128u /* bytes of a message beside its topic and payload */
+#define OVERHEAD 128u /* Bytes charged per message in addition to its topic and payload. */
 
 static const struct token_rate rate = {CROSSING_RATE, CROSSING_RATE},
                                bytes_rate = {CROSSING_BYTES, CROSSING_BYTES},
@@ -31,7 +31,7 @@ void crossing_arrived_deinit(struct crossing_arrived *a)
     mem_free(a->items);
 }
 
-/* ---- what is wanted ---- */
+/* ---- wanted patterns ---- */
 
 static uint32_t add(struct bytes *list, uint32_t n, struct bytes text)
 {
@@ -41,7 +41,8 @@ static uint32_t add(struct bytes *list, uint32_t n, struct bytes text)
         i++;
     if (i == n && n < CROSSING_WANTS)
         list[n++] = text;
-    else if (i == n) /* all of it, then: who wants what is looked at once more there */
+    else if (i == n)
+        /* The list is full: subscribe to everything. Messages are filtered again on delivery. */
         list[0] = bytes_str("#");
     return n;
 }
@@ -113,7 +114,7 @@ void crossing_wanted(struct bridges *b, struct turn *t, const struct bridge_link
     }
 }
 
-/* ---- out ---- */
+/* ---- sending ---- */
 
 uint32_t crossing_listens(struct bridges *b, const struct bytes **ret, struct arena *mem)
 {
@@ -184,14 +185,14 @@ static void flush(struct turn *t, const struct bridge_link *to, struct bridge_me
     says->messages_n = 0;
 }
 
-/* For the audit log; it is read once for many messages. */
+/* Data for the audit log, read once for many messages. */
 struct border {
     bool logged;
     struct bridge to;
     struct residency_row rules;
 };
 
-/* Whether a message that is wanted there may go. The audit log hears of those that may not. */
+/* Whether a wanted message may be exported. Withheld messages are recorded in the audit log. */
 static bool may_cross(const struct crossing *x, const struct context *c, const struct turn *t,
                       const struct border *b, const struct topic_message *m,
                       const struct topic *topic)
@@ -270,7 +271,7 @@ void crossing_send(struct bridges *b, struct context *c, struct turn *t,
     }
 }
 
-/* ---- in ---- */
+/* ---- receiving ---- */
 
 void crossing_heard(struct bridges *b, const struct context *c, struct turn *t,
                     const struct bridge_link *from, struct bytes payload)

@@ -20,36 +20,36 @@
 #define CROSSING_RATE   2000u
 #define CROSSING_BYTES  (4u << 20)
 #define CROSSING_FRAME  (512u << 10)
-#define CROSSING_TOPICS 64u /* that are told apart; the one used longest ago is forgotten */
-#define CROSSING_AGAIN  (10 * KITH_SEC) /* wants are said again, should they have been lost */
+#define CROSSING_TOPICS 64u /* Topics with their own rate limit; evicted in LRU order. */
+#define CROSSING_AGAIN  (10 * KITH_SEC) /* The wanted patterns are resent in case they were lost. */
 
 struct bridges;
 struct context;
 
 struct crossing_share {
-    uint64_t topic; /* its hash */
+    uint64_t topic; /* Hash of the topic. */
     struct token_bucket messages, bytes;
     kith_time used_us;
 };
 
-/* Of one bridge. */
-struct crossing { /* a zeroed one is valid and empty */
-    bool sends;   /* this member does: others take over when it is connected no longer */
+/* The topic state of one bridge. */
+struct crossing { /* A zeroed struct is valid and empty. */
+    bool sends;   /* This member forwards messages; another takes over if it disconnects. */
     struct arena mem;
     struct leaving_topics out;          /* in mem */
-    struct bytes wants[CROSSING_WANTS]; /* of this cluster, in mem */
+    struct bytes wants[CROSSING_WANTS]; /* Patterns that this cluster subscribes to; in mem. */
     uint32_t wants_n;
-    uint64_t wants_hash; /* 0: none */
+    uint64_t wants_hash; /* 0 if there are none. */
     struct arena theirs_mem;
-    struct bytes theirs[CROSSING_WANTS]; /* of the other cluster */
-    struct pattern *patterns;            /* the same; in theirs_mem */
+    struct bytes theirs[CROSSING_WANTS]; /* Patterns that the other cluster subscribes to. */
+    struct pattern *patterns;            /* `theirs`, parsed; in theirs_mem. */
     uint32_t theirs_n;
     struct token_bucket messages, bytes, in, in_bytes;
-    struct crossing_share *shares; /* owned; NULL: nothing was ever sent */
+    struct crossing_share *shares; /* Owned; NULL until the first message is sent. */
 };
 
-/* What has come, until control_take_topic(). */
-struct crossing_arrived { /* a zeroed one is valid and empty */
+/* Received messages, queued until control_take_topic(). */
+struct crossing_arrived { /* A zeroed struct is valid and empty. */
     struct arena mem;
     struct crossing_one {
         struct topic_message message;
@@ -61,25 +61,26 @@ struct crossing_arrived { /* a zeroed one is valid and empty */
 void crossing_deinit(struct crossing *x);
 void crossing_arrived_deinit(struct crossing_arrived *a);
 
-/* The next one; false: no more. */
+/* Returns the next received message, or false if the queue is empty. */
 bool crossing_take(struct crossing_arrived *a, const struct topic_message **ret,
                    struct bytes *ret_cluster);
 
-/* What may leave and what is wanted, made anew. */
+/* Rebuilds the export filter and the wanted patterns. */
 void crossing_make(struct crossing *x, const struct turn *t, const struct bridge *of,
                    const struct residency_row *rules);
-/* Says it to the other end, when that is due. Returns when to come again. */
+/* Sends the wanted patterns if they changed or are due again. Returns the time of the next call. */
 kith_time crossing_say(const struct crossing *x, struct turn *t, struct bridge_link *k);
 
-/* Messages bridge_wants and bridge_messages, of the other side. */
+/* Handle bridge_wants and bridge_messages from the other side. */
 void crossing_wanted(struct bridges *b, struct turn *t, const struct bridge_link *from,
                      struct bytes payload);
 void crossing_heard(struct bridges *b, const struct context *c, struct turn *t,
                     const struct bridge_link *from, struct bytes payload);
 
-/* Patterns that this member is to hear for others, in mem; at most CROSSING_WANTS. */
+/* Lists the patterns that this member must subscribe to for other clusters, in mem. Returns their number, at most
+ * CROSSING_WANTS. */
 uint32_t crossing_listens(struct bridges *b, const struct bytes **ret, struct arena *mem);
-/* These were heard. */
+/* Forwards messages from those subscriptions to the clusters that want them. */
 void crossing_send(struct bridges *b, struct context *c, struct turn *t,
                    const struct topic_message *messages, uint32_t n);
 

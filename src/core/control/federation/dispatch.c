@@ -72,7 +72,7 @@ static void take(struct context *c, struct turn *t, struct bridge_link *k, struc
         imports_take(c, t, of.name, &says);
         if (!bridge_link_differs(t, k))
             k->differs_us = k->asked_us = 0;
-        else if (says.items_n) /* there was no room for all */
+        else if (says.items_n) /* The response was truncated, so pull again soon. */
             k->asked_us = t->now_us + BRIDGES_GATHER - BRIDGES_AGAIN;
     }
     arena_deinit(&mem);
@@ -155,7 +155,7 @@ static void read_frame(struct bridges *b, const struct endpoint_set *ep, struct 
         reading_told(b, t, k, frame->payload);
         break;
     default:
-        break; /* of a later version */
+        break; /* A message of a later version. */
     }
 }
 

@@ -8,7 +8,6 @@ struct context;
 struct endpoint_set;
 struct key_store;
 
-/* A frame of another cluster. */
 void hearing_receive(struct bridges *b, const struct endpoint_set *ep, struct key_store *store,
                      struct context *c, struct turn *t, const struct event_frame *e);
 

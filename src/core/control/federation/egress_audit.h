@@ -11,25 +11,25 @@
 #include "core/control/federation/bridge_rows.h"
 
 #define EGRESS_AUDIT_AGAIN (24 * KITH_HOUR)
-#define EGRESS_AUDIT_ROLE                                                                          \
-    "its role" /* in place of a rule: that of the other cluster (bridge_permissions.h) */
+/* Replaces the rule name if the other cluster's role withholds an item (bridge_permissions.h). */
+#define EGRESS_AUDIT_ROLE "its role"
 
 struct context;
 
-struct
-    egress_audit_standing { /* what is held back all the time, as last told; a zeroed one is valid */
+/* When continuously withheld items were last recorded. Zeroed is valid. */
+struct egress_audit_standing {
     uint64_t digest;
     int64_t settings_ms;
     kith_time until_us;
 };
 
 bool egress_audit_is_on(const struct context *c);
-/* Whether what has this digest is to be told now. */
+/* Whether the withheld items with this digest must be recorded now. If so, updates *s. */
 bool egress_audit_is_due(struct egress_audit_standing *s, const struct context *c,
                          const struct turn *t, uint64_t digest);
 
-/* The item's cluster and place are filled in. A rule that holds something back is a residency rule's name,
- * EGRESS_AUDIT_ROLE, or empty: it is not exported. */
+/* Records an item, filling in its cluster and location. For a withheld item, `rule` is the name of a residency rule,
+ * EGRESS_AUDIT_ROLE, or empty if the item is not exported. */
 void egress_audit_tell(const struct context *c, const struct turn *t, const struct bridge *to,
                        struct outflow_item item);
 

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define WIRE_PAIRS 64u /* of meta, as in proto/bridge.toml */
+#define WIRE_PAIRS 64u /* Limit of meta pairs, as in proto/bridge.toml. */
 
 static void add_registered(const struct endpoint_set *ep, struct lookup_changes *names)
 {
@@ -29,7 +29,8 @@ static const struct service_spec *spec_of(const struct context *c, struct bytes 
     return s ? service_spec(&c->catalog, s) : NULL;
 }
 
-/* Names that may be meant. Without a * they are those that are written there, and those whose file says so. */
+/* Collects the candidate names: all services if a pattern has a *, and otherwise the listed names and the services
+ * that export themselves. */
 static void gather(const struct endpoint_set *ep, const struct context *c, const struct bridge *b,
                    struct lookup_changes *names)
 {
@@ -54,7 +55,7 @@ static void gather(const struct endpoint_set *ep, const struct context *c, const
         add_registered(ep, names);
 }
 
-/* Near ones first is another order at each gateway. */
+/* A canonical order: the lookup order, nearest first, differs between gateways. */
 static int compare_endpoints(const void *a, const void *b)
 {
     const struct remote_endpoint *x = a, *y = b;
@@ -65,7 +66,7 @@ static int compare_endpoints(const void *a, const void *b)
     return order ? order : bytes_compare(x->port_name, y->port_name);
 }
 
-/* At what address the service is reached on this very host is of no use elsewhere. */
+/* Omits the mesh address, which is valid only on this host. */
 static const struct pair *public_meta(const struct pair *meta, uint32_t n, uint32_t *ret_n,
                                       struct arena *mem)
 {
@@ -97,7 +98,7 @@ static struct remote_endpoint told(const struct lookup_endpoint *e, struct arena
     return ret;
 }
 
-/* One with very much meta goes with fewer endpoints rather than not at all. */
+/* Halves the number of endpoints until the row fits, so that large meta does not prevent the export. */
 static struct bytes encode(struct remote_service *s, struct arena *mem)
 {
     struct buf row = {0};
@@ -114,7 +115,7 @@ static struct bytes encode(struct remote_service *s, struct arena *mem)
     return copy;
 }
 
-/* Endpoints that were registered are no ports of the service's file. */
+/* The specification's list of exported ports does not apply to registered endpoints. */
 static bool is_told(const struct service_spec *spec, const struct lookup_endpoint *e)
 {
     uint32_t i = 0;

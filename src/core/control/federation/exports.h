@@ -13,7 +13,7 @@
 
 #define EXPORTS_MAX       1024u
 #define EXPORTS_ENDPOINTS 64u
-#define EXPORTS_FRAME     (512u << 10) /* of rows in one answer; a gateway takes a mebibyte */
+#define EXPORTS_FRAME     (512u << 10) /* Row bytes per response; a gateway accepts frames of 1 MiB. */
 
 struct endpoint_set;
 
@@ -23,34 +23,34 @@ struct export
     uint64_t hash, name_hash;
 };
 
-struct exports { /* a zeroed one is valid and empty */
+struct exports { /* A zeroed struct is valid and empty. */
     struct arena mem;
     struct export *items; /* in order of name */
-    struct bytes
-        *held; /* SERVICE (RULE): exported, and kept by that residency rule, or by `its role` */
-    struct export_kept { /* the same, in its parts */
+    /* "SERVICE (RULE)" for each export that a residency rule or the role withholds. */
+    struct bytes *held;
+    struct export_kept { /* The same entries, as separate fields. */
         struct bytes service, rule;
     } * kept;
     uint32_t items_n, held_n;
     uint64_t digest;
 };
 
-/* In place of what was there. */
+/* Rebuilds *ret, freeing its previous contents. */
 void exports_make(struct exports *ret, const struct endpoint_set *ep, const struct context *c,
                   const struct bridge *b, const struct residency_row *rules);
 void exports_deinit(struct exports *e);
 
-/* Of one service. */
+/* The export status of one service. */
 struct exports_why {
     bool may;
-    struct bytes rule; /* that keeps it; empty: none does */
-    uint32_t told;     /* endpoints */
+    struct bytes rule; /* The residency rule that withholds it, or empty. */
+    uint32_t told;     /* Number of exported endpoints. */
 };
 struct exports_why exports_explain(const struct endpoint_set *ep, const struct context *c,
                                    const struct bridge *b, const struct residency_row *rules,
                                    struct bytes service, struct arena *mem);
 
-/* The names of all, and the rows that whoever has these hashes lacks. */
+/* Builds the response to a pull: the name hashes of all exports, and the rows whose hashes the request lacks. */
 void exports_answer(const struct exports *e, const struct bridge_ask *ask, struct bridge_told *ret,
                     struct arena *mem);
 

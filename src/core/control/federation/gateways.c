@@ -19,7 +19,7 @@ static bool has_tag(const struct member *m)
     return false;
 }
 
-/* Dead ones count: a gateway that is away for a moment leaves its work to the other one, and not to all. */
+/* Dead members count, so that an outage of the tagged gateways does not turn all members into gateways. */
 static bool any_tagged(const struct members *members)
 {
     const struct member *m = members_first(members);
@@ -60,7 +60,7 @@ uint32_t gateways_rank(const struct members *members, struct bytes bridge, const
     return before;
 }
 
-/* The number behind the last colon; 0: there is none. */
+/* Returns the number after the last colon, or 0. */
 static uint32_t port_of(struct bytes uri, size_t *ret_host_len)
 {
     uint64_t port;

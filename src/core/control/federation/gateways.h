@@ -13,22 +13,22 @@
 
 #define GATEWAYS_CARRIERS 2u
 #define GATEWAYS_ABOVE    ((unsigned)PORT_OFFSET(PORT_BRIDGE))
-#define GATEWAYS_TOLD     8u /* addresses of members that another cluster gets */
+#define GATEWAYS_TOLD     8u /* Member addresses that are sent to another cluster. */
 
-/* This member may carry bridges. */
+/* Whether the member may carry bridges. */
 bool gateways_is_one(const struct members *members, const struct ulid *node);
-/* Its place among those that carry this bridge, from 0; GATEWAYS_CARRIERS: it does not. */
+/* Returns the member's rank among the bridge's carriers, from 0; GATEWAYS_CARRIERS if it is not a carrier. */
 uint32_t gateways_rank(const struct members *members, struct bytes bridge, const struct ulid *node);
 
-/* Where this cluster's gateways are, by their own addresses; in mem. */
+/* Lists the URIs of this cluster's gateways, derived from their member addresses, in mem. Returns their number. */
 uint32_t gateways_own(const struct members *members, const struct bytes **ret, struct arena *mem);
 
-/* HOST, HOST:PORT or tcp://HOST:PORT as a URI in mem; len 0: it is none of these. */
+/* Converts HOST, HOST:PORT or tcp://HOST:PORT to a URI in mem; empty if the text is invalid. */
 struct bytes gateways_uri(struct bytes text, struct arena *mem);
-/* HOST:PORT at which the gateway of a URI takes calls (endpoints/relayed.h): the port above; in mem. len 0: there is
- * none. */
+/* Returns the HOST:PORT at which a gateway accepts relayed calls (endpoints/relayed.h): the URI's port plus 1.
+ * Allocated in mem; empty if the URI is invalid. */
 struct bytes gateways_relay(struct bytes uri, struct arena *mem);
-/* The host of a URI is an address that only its own network knows. */
+/* Whether the URI's host is a private, link-local or loopback address. */
 bool gateways_is_private(struct bytes uri);
 
 #endif

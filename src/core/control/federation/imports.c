@@ -48,7 +48,7 @@ uint32_t imports_hashes(const struct turn *t, struct bytes bridge, uint64_t **re
     return n;
 }
 
-/* Its name is one that can stand in a key, and it says what such a row says. */
+/* Whether the name is usable in a key, and the row can be decoded. */
 static bool is_good(const struct bridge_item *item, struct arena *mem)
 {
     struct remote_service s;

@@ -17,12 +17,13 @@ struct import_sum {
 };
 
 struct import_sum imports_sum(const struct turn *t, struct bytes bridge);
-/* The hashes themselves; in mem. Returns how many. */
+/* Lists the individual hashes, in mem. Returns their number. */
 uint32_t imports_hashes(const struct turn *t, struct bytes bridge, uint64_t **ret,
                         struct arena *mem);
-/* Writes what is new and drops what is there no more. */
+/* Writes the received rows, and deletes those that are no longer exported. */
 void imports_take(struct context *c, struct turn *t, struct bytes bridge,
                   const struct bridge_told *rows);
-void imports_drop(struct context *c, struct turn *t, struct bytes bridge); /* all */
+/* Deletes all imports of the bridge. */
+void imports_drop(struct context *c, struct turn *t, struct bytes bridge);
 
 #endif

@@ -31,7 +31,7 @@ bool may_leave_by_file(const struct service_spec *spec, struct bytes bridge)
     return patterns_match(spec->abroad.to, spec->abroad.to_n, bridge);
 }
 
-/* It goes by another name than what residency rules are about. */
+/* A drill's services have other names, which would bypass residency rules. */
 static bool is_drill(const struct service_spec *spec)
 {
     uint32_t i = 0;
@@ -97,7 +97,7 @@ bool may_leave_key(struct bytes key, const struct bridge *to, const struct resid
            !may_leave_copy_rule(/* service= */ (struct bytes){0}, key, to, rules).len;
 }
 
-/* Streams and queues share their names, so a rule holds whichever of the two it calls one. */
+/* Streams and queues share a namespace, so a rule applies whether it lists the name as a stream or as a queue. */
 struct bytes may_leave_messages_rule(struct bytes name, const struct bridge *to,
                                      const struct residency_row *rules)
 {

@@ -14,34 +14,35 @@
 
 struct leaving;
 
-/* `spec` is what its file says; NULL: it has none. Returns NULL when it may not; *ret_rule is the name of the rule that
- * keeps it, empty when it is not exported at all. The result is in mem. */
+/* Returns a proof, in mem, that the service may be exported, or NULL. Then *ret_rule names the residency rule that
+ * withholds it, or is empty if it is not exported at all. `spec` is NULL for a service without a specification. */
 const struct leaving *may_leave(struct bytes service, const struct service_spec *spec,
                                 const struct bridge *to, const struct residency_row *rules,
                                 struct bytes *ret_rule, struct arena *mem);
-/* A copy of a service, or of a key, for a cluster that stands by for it (copies.h): it goes unless a residency rule
- * keeps it. Returns the name of that rule; empty: none does. */
+/* Returns the residency rule that withholds a service or key from its realm's standby cluster (copies.h), or an
+ * empty string. Checks `key` if `service` is empty. */
 struct bytes may_leave_copy_rule(struct bytes service, struct bytes key, const struct bridge *to,
                                  const struct residency_row *rules);
-/* Its own file exports it to that bridge. */
+/* Whether the service's own specification exports it to the bridge. */
 bool may_leave_by_file(const struct service_spec *spec, struct bytes bridge);
-/* Keys that the other cluster may read. */
+/* Whether the key is exported to the other cluster, and not withheld. */
 bool may_leave_key(struct bytes key, const struct bridge *to, const struct residency_row *rules);
-/* The residency rule that keeps a stream or queue of the message bus from that cluster; empty: none does. */
+/* Returns the residency rule that withholds a stream or queue of the message bus from the cluster, or an empty
+ * string. */
 struct bytes may_leave_messages_rule(struct bytes name, const struct bridge *to,
                                      const struct residency_row *rules);
-/* One that this cluster exports there, as a queue or as a stream. */
+/* Whether the queue or stream is exported to the cluster, and not withheld. */
 bool may_leave_messages(struct bytes name, bool queue, const struct bridge *to,
                         const struct residency_row *rules);
-/* Of topics: looked up once for many messages. */
-struct leaving_topics { /* a zeroed one lets nothing go */
+/* The parsed topic patterns of a bridge, built once for many messages. */
+struct leaving_topics { /* A zeroed struct allows nothing. */
     struct pattern *out, *kept;
     uint32_t out_n, kept_n;
 };
 void may_leave_topics(const struct bridge *to, const struct residency_row *rules,
                       struct leaving_topics *ret, struct arena *mem);
 bool may_leave_topic(const struct leaving_topics *l, const struct topic *topic);
-/* The residency rule that keeps a topic from that cluster; empty: none does. */
+/* Returns the residency rule that withholds a topic from the cluster, or an empty string. */
 struct bytes may_leave_topic_rule(const struct topic *topic, const struct bridge *to,
                                   const struct residency_row *rules);
 struct bytes leaving_service(const struct leaving *l);

@@ -9,20 +9,20 @@
 #include <string.h>
 
 #define WAYS_MAX (2 * BRIDGE_ROW_GATEWAYS_MAX_ITEMS)
-/* Numbers of other checks count up from 1, or from the places that silence.c takes. */
+/* Above the numbers of all other checks, which count up from 1 or lie in the range of silence.c. */
 #define NUMBERS (UINT64_C(3) << 62)
 
 struct probing_task {
     struct arena mem;
     char bridge[BRIDGE_NAME_MAX + 1];
     uint64_t first;         /* number of the first check */
-    struct probe_way *ways; /* own ones; in mem, as all that these point to */
+    struct probe_way *ways; /* Paths tested from this host; in mem, with their strings. */
     const struct probe_way *theirs;
     uint32_t ways_n, answered, theirs_n;
-    bool waits;       /* for the other side, */
-    struct ulid node; /* or it is this one of it that asked, */
-    uint64_t number;  /* by this number; */
-    struct asker who; /* else a person */
+    bool waits;       /* The other side's results are pending. */
+    struct ulid node; /* The remote gateway that requested the probe, or zero. */
+    uint64_t number;  /* The number of that gateway's request. */
+    struct asker who; /* The requesting client, if `node` is zero. */
     kith_time until_us;
 };
 
@@ -39,7 +39,7 @@ void probing_deinit(struct probing *p)
     mem_free(p->tasks);
 }
 
-/* ---- from here ---- */
+/* ---- probes from this host ---- */
 
 static void knock(struct probing_task *task, const struct context *c, struct turn *t,
                   struct bytes to)
@@ -64,7 +64,8 @@ static void knock(struct probing_task *task, const struct context *c, struct tur
         .from = arena_bytes(&task->mem, node_name(&c->catalog, &c->self)), .to = to};
 }
 
-/* Each gateway, and where it takes calls if any are made. */
+/* Probes each remote gateway, and its relay port if this cluster makes calls. Returns NULL if too many probes are
+ * running. */
 static struct probing_task *begin(struct bridges *b, struct context *c, struct turn *t,
                                   const struct bridge *of)
 {
@@ -105,7 +106,7 @@ bool probing_checked(struct probing *p, const struct event_checked *e)
         task->answered++;
         return true;
     }
-    return e->number >= NUMBERS; /* too late */
+    return e->number >= NUMBERS; /* A late result. */
 }
 
 /* ---- the other side ---- */
@@ -175,7 +176,7 @@ void probing_told(struct bridges *b, struct turn *t, const struct bridge_link *f
     arena_deinit(&mem);
 }
 
-/* ---- who asked ---- */
+/* ---- requests and responses ---- */
 
 void probing_ask(struct bridges *b, struct key_store *store, struct context *c, struct turn *t,
                  const struct incoming *in, bool forwarded)

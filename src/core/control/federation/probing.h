@@ -7,13 +7,13 @@
  */
 #include "core/control/federation/asking.h"
 
-#define PROBING_MAX  16u              /* at a time */
-#define PROBING_WAIT (1000 * KITH_MS) /* for a connection */
-#define PROBING_TIME (3 * KITH_SEC)   /* for all of it */
+#define PROBING_MAX  16u /* Concurrent probes. */
+#define PROBING_WAIT (1000 * KITH_MS)
+#define PROBING_TIME (3 * KITH_SEC) /* For the whole probe. */
 
 struct probing_task;
 
-struct probing { /* a zeroed one is valid and empty */
+struct probing { /* A zeroed struct is valid and empty. */
     struct probing_task *tasks;
     uint32_t count;
     uint64_t last;
@@ -21,17 +21,17 @@ struct probing { /* a zeroed one is valid and empty */
 
 void probing_deinit(struct probing *p);
 
-/* Message probe_bridge. */
+/* Handles a probe_bridge request. */
 void probing_ask(struct bridges *b, struct key_store *store, struct context *c, struct turn *t,
                  const struct incoming *in, bool forwarded);
-/* bridge_probe and bridge_probe_told, of the other side. */
+/* Handle bridge_probe and bridge_probe_told from the other side. */
 void probing_asked(struct bridges *b, struct context *c, struct turn *t,
                    const struct bridge_link *from, struct bytes payload);
 void probing_told(struct bridges *b, struct turn *t, const struct bridge_link *from,
                   struct bytes payload);
-/* Answer to a check; false: of another part. */
+/* Handles a check result. Returns false if it belongs to another module. */
 bool probing_checked(struct probing *p, const struct event_checked *e);
-/* Answers who has waited long enough. Returns when to come again. */
+/* Responds to the probes that completed or timed out. Returns the next deadline. */
 kith_time probing_settle(struct bridges *b, struct turn *t);
 
 #endif

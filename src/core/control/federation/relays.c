@@ -19,7 +19,7 @@ void relays_deinit(struct relays *r)
     arena_deinit(&r->mem);
 }
 
-/* ---- what service files say ---- */
+/* ---- calls in specifications ---- */
 
 static bool has(const struct bytes *list, uint32_t n, struct bytes name)
 {
@@ -58,7 +58,7 @@ static void read_spec(struct relays *r, const struct service_spec *spec)
         read_text(r, spec->files[i].text);
 }
 
-/* Others call it, so they are sent there while it is stopped, too. */
+/* Also applies to a stopped service, whose callers still fail over. */
 static void read_failover(struct relays *r, const struct service_spec *spec)
 {
     for (uint32_t i = 0; i < spec->abroad.failover_n && spec->mesh.kind != MESH_KIND_NONE; i++)
@@ -87,13 +87,13 @@ bool relays_calls(struct relays *r, const struct context *c, struct bytes bridge
     return has(r->calls, r->calls_n, bridge) || has(r->calls, r->calls_n, bytes_str(FAILOVER_NEAR));
 }
 
-/* ---- who is who ---- */
+/* ---- the relay CA ---- */
 
 static void open_authority(struct mesh_authority *ret, struct bridges *b, const struct turn *t)
 {
     struct curve_pair gate;
 
-    (void)bridges_gate(b, t, &gate); /* b->ring is that of now */
+    (void)bridges_gate(b, t, &gate); /* Refreshes b->ring. */
     mesh_authority_derive(ret, &t->post->cluster, &b->ring);
     keys_wipe(&gate, sizeof(gate));
 }
@@ -110,7 +110,7 @@ const struct mesh_authority_row *relays_authority(struct bridges *b, const struc
     return row;
 }
 
-/* ---- what the mesh of this host is to do ---- */
+/* ---- this host's relay configuration ---- */
 
 static bool is_called_here(const struct context *c, struct bytes bridge)
 {
@@ -125,7 +125,7 @@ static bool is_called_here(const struct context *c, struct bytes bridge)
     return false;
 }
 
-/* The gateways of this cluster that carry it, and know how to hand calls on. */
+/* Lists this cluster's connected gateways that support relaying. */
 static void find_gates(struct relayed_way *way, const struct context *c, const struct turn *t,
                        struct arena *mem)
 {
@@ -158,7 +158,7 @@ static int by_name(const void *a, const void *b)
     return bytes_compare(*x, *y);
 }
 
-/* One service may be called from several clusters. */
+/* Adds the exports that the cluster may call. r->served is the union over all clusters. */
 static void serve(struct relayed *r, struct relay_way *way, const struct context *c,
                   struct bytes bridge, const struct exports *e)
 {
@@ -182,7 +182,7 @@ static void serve(struct relayed *r, struct relay_way *way, const struct context
         qsort(all, r->served_n, sizeof(*all), by_name);
 }
 
-/* True: the shell needs to know of this bridge. */
+/* Builds the relay configuration of one bridge. Returns true if this host's mesh needs it. */
 static bool look_at(struct bridges *b, struct relayed *r, struct relay_way *way, struct context *c,
                     const struct turn *t, const struct bridge *of)
 {
@@ -228,14 +228,15 @@ static void tell(struct bridges *b, struct endpoint_set *ep, struct context *c, 
         return;
     }
     b->relays.told = hash;
-    uint64_t before = effects_wait(t->out, 0); /* as lookups, which speak of it */
+    /* Does not wait for the store, like the lookups that refer to it. */
+    uint64_t before = effects_wait(t->out, 0);
 
     effects_add(t->out, &effect);
     effects_wait(t->out, before);
-    relayed_touch(ep, c); /* those that are no more, */
+    relayed_touch(ep, c); /* The old services. */
     relayed_deinit(&ep->relayed);
     ep->relayed = *now;
-    relayed_touch(ep, c); /* and those that are new */
+    relayed_touch(ep, c); /* The new services. */
 }
 
 void relays_settle(struct bridges *b, struct endpoint_set *ep, struct context *c, struct turn *t,

@@ -15,27 +15,28 @@ struct bridges;
 struct context;
 struct endpoint_set;
 
-/* Whoever called is taken to call again for so long after the bridge fell silent. */
+/* A gateway keeps accepting relayed calls for this long after its link goes down. */
 #define RELAYS_SILENT (60 * KITH_SEC)
 
-struct relays { /* a zeroed one is valid and empty */
+struct relays { /* A zeroed struct is valid and empty. */
     struct arena mem;
     struct bytes *calls; /* bridges that service files call through */
     uint32_t calls_n;
-    bool read;     /* the files were */
-    uint64_t told; /* hash of what the shell knows */
+    bool read;     /* `calls` reflects the current specifications. */
+    uint64_t told; /* Hash of the last configuration sent to the daemon. */
 };
 
 void relays_deinit(struct relays *r);
 
-/* A service file of this cluster calls services there. */
+/* Whether a service of this cluster calls services through the bridge. */
 bool relays_calls(struct relays *r, const struct context *c, struct bytes bridge);
 
-/* By what the gateways of this cluster are known in the mesh; `b` has the ring's secret. In mem. */
+/* Returns the CA that identifies this cluster's gateways in the mesh, derived from the ring's secret. Allocated in
+ * mem. */
 const struct mesh_authority_row *relays_authority(struct bridges *b, const struct turn *t,
                                                   struct arena *mem);
 
-/* Tells lookups and the shell what the mesh of this host has to do with these bridges. */
+/* Updates lookups and the daemon with this host's relay configuration for these bridges. */
 void relays_settle(struct bridges *b, struct endpoint_set *ep, struct context *c, struct turn *t,
                    const struct bridge *list, uint32_t n);
 

@@ -11,7 +11,7 @@
 #include <string.h>
 
 #define SILENT       "that cluster does not respond"
-#define ANSWER_BYTES (512u << 10) /* a gateway takes a mebibyte */
+#define ANSWER_BYTES (512u << 10) /* A gateway accepts frames of 1 MiB. */
 
 struct reading_task {
     struct asker who;
@@ -25,7 +25,7 @@ void reading_deinit(struct reading *r)
     mem_free(r->tasks);
 }
 
-/* ---- the other side's question ---- */
+/* ---- serving the other side ---- */
 
 static void add(struct turn *t, struct bytes key, struct bridge_read_told *says,
                 struct key_info *list, size_t *bytes, struct arena *mem)
@@ -42,10 +42,11 @@ static void add(struct turn *t, struct bytes key, struct bridge_read_told *says,
         return;
     *bytes += size;
     list[says->keys_n++] = key_view_info(&view, /* value= */ true);
-    list[says->keys_n - 1].session = (struct ulid){{0}}; /* nobody there knows it */
+    /* Sessions are meaningless in another cluster. */
+    list[says->keys_n - 1].session = (struct ulid){{0}};
 }
 
-/* Something that begins so may be exported. */
+/* Whether the requested key, or any key with that prefix in a tree read, may be exported. */
 static bool is_open(const struct bridge *to, const struct bridge_read *asks,
                     const struct residency_row *rules)
 {
@@ -63,7 +64,7 @@ static bool may_read(const struct context *c, const struct bridge *to, struct by
     return bridge_may(&c->rolebook, to->name, ACCESS_RIGHT_READ, OBJECT_KIND_KEY, key);
 }
 
-/* Only of keys that there are: the other side can ask for any name. */
+/* Audits only existing keys, because the other side can request arbitrary names. */
 static void tell_customs(const struct context *c, const struct turn *t, const struct bridge *to,
                          const struct residency_row *rules, const struct bridge_read *asks,
                          const struct bridge_read_told *says)
@@ -125,7 +126,7 @@ void reading_asked(const struct context *c, struct turn *t, const struct bridge_
     arena_deinit(&mem);
 }
 
-/* ---- who asked ---- */
+/* ---- requests of clients ---- */
 
 static void ask_there(struct bridges *b, struct turn *t, const struct bridge_link *k,
                       const struct read_abroad *asks, const struct asker *who)

@@ -7,12 +7,12 @@
  */
 #include "core/control/federation/asking.h"
 
-#define READING_MAX  256u /* at a time */
+#define READING_MAX  256u /* Concurrent reads. */
 #define READING_TIME (3 * KITH_SEC)
 
 struct reading_task;
 
-struct reading { /* a zeroed one is valid and empty */
+struct reading { /* A zeroed struct is valid and empty. */
     struct reading_task *tasks;
     uint32_t count;
     uint64_t last;
@@ -20,15 +20,15 @@ struct reading { /* a zeroed one is valid and empty */
 
 void reading_deinit(struct reading *r);
 
-/* Message read_abroad. */
+/* Handles a client's `read_abroad` request, for keys of a remote cluster. */
 void reading_ask(struct bridges *b, struct key_store *store, struct context *c, struct turn *t,
                  const struct incoming *in, bool forwarded);
-/* bridge_read and bridge_read_told, of the other side. */
+/* Handle bridge_read and bridge_read_told from the other side. */
 void reading_asked(const struct context *c, struct turn *t, const struct bridge_link *from,
                    struct bytes payload);
 void reading_told(struct bridges *b, struct turn *t, const struct bridge_link *from,
                   struct bytes payload);
-/* Answers who has waited long enough. Returns when to come again. */
+/* Fails the reads that timed out. Returns the next deadline. */
 kith_time reading_settle(struct bridges *b, struct turn *t);
 
 #endif

@@ -8,7 +8,7 @@
 #include "core/control/federation/replication_plan.h"
 #include "core/control/services/bus.h"
 
-/* A parcel, as far as daemons look into it. */
+/* A batch in transit, encoded and decoded. */
 struct carried {
     struct arena mem;
     struct bridge with;
@@ -16,7 +16,7 @@ struct carried {
     struct bridge_parcel says;
 };
 
-/* False: it is none, or its bridge is no longer with that cluster. */
+/* Returns false if the batch is malformed, or if the bridge no longer leads to that cluster. */
 static bool open_parcel(struct carried *ret, const struct turn *t, struct bytes bridge,
                         const struct ulid *cluster, struct bytes parcel)
 {
@@ -29,7 +29,7 @@ static bool open_parcel(struct carried *ret, const struct turn *t, struct bytes 
            !bridge_parcel_decode(&ret->says, parcel, &ret->mem, &err);
 }
 
-/* What stands in for the answer of its home. */
+/* Encodes an "ended" response on behalf of the stream's home cluster. */
 static void encode_end(struct buf *out, const struct bridge_parcel *to)
 {
     bridge_parcel_encode(out, &(struct bridge_parcel){
@@ -54,7 +54,7 @@ static void pass(const struct context *c, struct turn *t, const struct ulid *to,
 
 /* ---- to the service ---- */
 
-/* Of the first instance that is well; false: none is. */
+/* Finds the host of the service's first healthy instance. Returns false if there is none. */
 static bool find_host(const struct context *c, const char *service, struct ulid *ret)
 {
     struct instance *i;
@@ -80,7 +80,7 @@ static void hand_over(struct turn *t, uint64_t route, const struct bridge *with,
     buf_deinit(&out);
 }
 
-/* Where there is no service it goes to the member that would apply one. */
+/* If the service does not run, the batch goes to the member that would apply it. */
 static void go_in(struct replication *p, const struct context *c, struct turn *t,
                   const struct carried *x, bool passed)
 {

@@ -44,12 +44,12 @@ static enum replication_verdict judge(const struct turn *t, const struct bridge 
 
         kept = kept || may_leave_messages_rule(bytes_str(here), with, &rules).len;
     } else {
-        kept = false; /* nothing of this cluster leaves by a copy that it has */
+        kept = false; /* Receiving a copy of a remote stream exports nothing. */
     }
     return kept ? REPLICATION_ENDED : REPLICATION_CROSSES;
 }
 
-/* Letters go from the home of a stream, and to the home of a queue. */
+/* Messages flow from the cluster that owns a stream, and to the cluster that owns a queue. */
 static bool role_allows(const struct context *c, const struct bridge *with, enum parcel_lane lane,
                         struct bytes name, bool home)
 {
@@ -108,7 +108,7 @@ static void add(struct making *m, struct planned_lane lane)
         m->lanes[m->plan.lanes_n++] = lane;
 }
 
-/* Also of a bridge that was ended: what was copied can still be taken over. */
+/* Includes realms whose bridge was removed, because their copies can still be taken over. */
 static void add_realms(struct making *m, const struct turn *t)
 {
     struct bytes *names = arena_array(&m->mem, REALMS_MAX, sizeof(*names));
@@ -131,7 +131,7 @@ static void add_realms(struct making *m, const struct turn *t)
     }
 }
 
-/* Whether a name is a stream's or a queue's the service sees itself. */
+/* Tries each name as a stream and as a queue; the service knows which it is. */
 static void add_exports(struct making *m, const struct context *c, const struct bridge *to,
                         const struct residency_row *rules, const struct plan_parcels *asks)
 {

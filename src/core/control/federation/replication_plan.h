@@ -9,19 +9,19 @@
 
 enum replication_verdict {
     REPLICATION_CROSSES,
-    REPLICATION_WAITS, /* the two clusters do not agree about a realm at the moment: nothing follows from that */
-    REPLICATION_ENDED, /* it is not exported, or has to stay */
+    REPLICATION_WAITS, /* The clusters currently disagree about a realm; take no action. */
+    REPLICATION_ENDED, /* Not exported, or withheld by a rule. */
 };
 
-/* Of a lane, either way; `home`: this cluster is the home of the stream or queue. */
+/* Decides for both directions of a lane. `home` means that this cluster owns the stream or queue. */
 enum replication_verdict replication_plan_evaluate(const struct context *c, const struct turn *t,
                                                    const struct bridge *with, enum parcel_lane lane,
                                                    struct bytes name, bool home);
 
-/* Streams or queues are exported, or belong to a realm. */
+/* Whether any stream or queue is exported, or belongs to a realm. */
 bool replication_plan_wanted(const struct turn *t);
 
-/* Message plan_parcels. */
+/* Handles a plan_parcels request. */
 void replication_plan_answer(struct replication *p, const struct context *c, struct turn *t,
                              const struct incoming *in);
 

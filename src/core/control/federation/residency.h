@@ -8,18 +8,18 @@
 #include "core/control/federation/bridge_rows.h"
 
 #define RESIDENCY_KEY     "residency"
-#define RESIDENCY_CONTEXT "kith place" /* of the signature */
+#define RESIDENCY_CONTEXT "kith place" /* Signature context. */
 
 struct context;
 
-/* Empty when there is none; all of it is in mem. */
+/* Decodes the row into mem. *ret is zeroed if there is none. */
 void residency_read(const struct turn *t, struct residency_row *ret, struct arena *mem);
 
-/* The place that a cluster's issuer signed; empty: it did not, or this is no such statement. */
+/* Returns the location that the cluster's issuer signed; empty if the statement is missing or invalid. */
 struct bytes residency_place(const struct signed_part *place, const struct ulid *cluster,
                              const struct key32 *issuer, struct arena *mem);
 
-/* Messages get_residency and put_residency. */
+/* Handle get_residency and put_residency requests. */
 void residency_answer(struct turn *t, const struct incoming *in);
 void residency_put(struct context *c, struct turn *t, const struct incoming *in);
 

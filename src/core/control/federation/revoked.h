@@ -9,11 +9,11 @@
 
 #define REVOKED_MAX 256u
 
-/* Those of this cluster; room for REVOKED_MAX. */
+/* Lists this cluster's revoked nodes in `ret`, which must hold REVOKED_MAX ids. Returns their number. */
 uint32_t revoked_own(const struct turn *t, struct ulid *ret);
 
 bool revoked_has(const struct bridge *b, const struct ulid *node);
-/* The other side said so: writes those that are new. */
+/* Adds the nodes that the other side reports as revoked to the bridge's row. */
 void revoked_take(struct context *c, struct turn *t, struct bytes bridge, const struct ulid *nodes,
                   uint32_t n);
 

@@ -37,7 +37,7 @@ static void knock(struct silence *s, struct turn *t, const struct remote_endpoin
     s->knocks[s->count++] = (struct silence_knock){.instance = e->instance, .port = e->port};
 }
 
-/* Calls `each` with every row of the bridge, decoded; what it changes is written when it says so. */
+/* Called for each imported endpoint. Returns true if it changed the endpoint, whose row is then written. */
 typedef bool row_visitor(struct silence *s, struct turn *t, struct remote_endpoint *e);
 
 static void visit(struct silence *s, struct context *c, struct turn *t, struct bytes bridge,
