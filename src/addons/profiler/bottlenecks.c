@@ -6,7 +6,7 @@
 #include <string.h>
 
 #define MIB         1048576.0
-#define NOTABLE     0.1 /* of one thread's time */
+#define NOTABLE     0.1 /* fraction of one thread's time, or of the initial memory */
 #define SATURATED   0.9
 #define GROWTH_MIB  8
 #define FAULTS_A_MS 0.02

@@ -6,7 +6,7 @@
  */
 #include <jansson.h>
 
-/* Sentences, at least one; a new reference. */
+/* Returns a new array of at least one sentence. */
 json_t *bottlenecks_of(const json_t *profile);
 
 #endif

@@ -10,7 +10,7 @@ struct frame {
     struct flame flame;
     struct flame *caller;
     size_t caller_number, number;
-    size_t updated; /* of two equal weights, the one that was reached first comes first */
+    size_t updated; /* tie-breaker: the frame that reached its weight first sorts first */
     TREE_ENTRY(frame) by_name;
 };
 
@@ -29,7 +29,7 @@ struct frames {
     struct arena *mem;
 };
 
-/* Adds the weight to the callee of this name. */
+/* Adds the weight to the named callee, creating it if needed, and returns the callee. */
 static struct frame *descend(struct frames *all, struct frame *caller, struct bytes name,
                              double weight)
 {

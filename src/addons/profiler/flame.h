@@ -1,19 +1,20 @@
 #ifndef KITH_PROFILER_FLAME_H
 #define KITH_PROFILER_FLAME_H
-/* Stacks as the tree that a flame graph draws: each frame with the weight of all stacks that go through it. */
+/* Merges stacks into the call tree of a flame graph. A frame's weight is the sum over all stacks that pass through
+ * it. */
 #include "lib/base/arena.h"
 
 #include <jansson.h>
 
-#define FLAME_DEPTH 300u /* deeper frames are left out */
+#define FLAME_DEPTH 300u /* deeper frames are omitted */
 
 struct flame {
-    struct bytes name; /* in the stacks' keys */
+    struct bytes name; /* borrowed from the keys of `stacks` */
     double weight;
-    struct flame *first, *next; /* those that it calls, the heaviest first */
+    struct flame *first, *next; /* sorted by descending weight */
 };
 
-/* The root, which has no name; in mem. */
+/* Returns the unnamed root. The tree is allocated in `mem`. */
 const struct flame *flame_of(json_t *stacks, struct arena *mem);
 
 #endif

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #define RING_BYTES                                                                                 \
-    (512u << 10) /* 15 samples: what is taken while the profiler waits for a processor */
+    (512u << 10) /* Holds 15 samples, which covers the time that the profiler waits for a CPU. */
 #define FAULTS_HZ 25
 #define WORD      sizeof(uint64_t)
 
@@ -55,7 +55,7 @@ bool perf_ring_open(struct perf_ring *ret, pid_t tid)
 
     if (map == MAP_FAILED) {
         perf_ring_close(ret);
-        errno = ENOMEM; /* mmap() says EPERM of the limit on locked memory */
+        errno = ENOMEM; /* mmap() reports the locked-memory limit as EPERM */
         return false;
     }
     ret->map = map;
@@ -77,7 +77,7 @@ void perf_ring_close(struct perf_ring *r)
     *r = (struct perf_ring){.fd = -1, .faults_fd = -1};
 }
 
-/* A record may go on at the ring's beginning. */
+/* A record may wrap around the end of the ring. */
 static void copy(const struct perf_ring *r, uint64_t *at, void *ret, size_t len)
 {
     const uint8_t *data = r->map + page_bytes();
@@ -131,7 +131,7 @@ bool perf_ring_next(struct perf_ring *r, struct perf_sample *ret, struct snapsho
         if (header.type == PERF_RECORD_SAMPLE) {
             read_sample(r, at, ret, ret_snapshot);
         } else if (header.type == PERF_RECORD_LOST) {
-            at += WORD; /* of which event */
+            at += WORD; /* skip the event id */
             *lost += word(r, &at);
         }
         __atomic_store_n(&page->data_tail, page->data_tail + header.size, __ATOMIC_RELEASE);

@@ -1,13 +1,13 @@
 #ifndef KITH_PROFILER_PERF_RING_H
 #define KITH_PROFILER_PERF_RING_H
 /*
- * Samples of one thread by perf_event_open(2): PROFILE_HZ for each second that it runs, and some of its page faults.
- * The kernel takes them without stopping it. Only software events are used, so it works in virtual machines too.
+ * Samples one thread with perf_event_open(2): PROFILE_HZ samples per second of CPU time, plus some of its page faults.
+ * The thread is not stopped. Only software events are used, so this also works in virtual machines.
  */
 #include "addons/profiler/snapshot.h"
 
 struct perf_ring {
-    int fd; /* readable when there is a sample; -1: it is not open */
+    int fd; /* readable when a sample is available; -1 if closed */
     int faults_fd;
     uint64_t clock_id;
     uint8_t *map;
@@ -15,14 +15,14 @@ struct perf_ring {
 
 struct perf_sample {
     bool fault;
-    uint64_t weight; /* microseconds or page faults that it stands for */
+    uint64_t weight; /* microseconds or page faults that the sample represents */
 };
 
-/* False, with errno: the system does not allow it, or the thread has ended. */
+/* Returns false and sets errno if perf events are not permitted, or the thread has exited. */
 bool perf_ring_open(struct perf_ring *ret, pid_t tid);
 void perf_ring_close(struct perf_ring *r);
 
-/* False: there is none now. Samples for which the ring had no room are added to *lost. */
+/* Returns false if no sample is available. Adds the samples dropped on ring overflow to *lost. */
 bool perf_ring_next(struct perf_ring *r, struct perf_sample *ret, struct snapshot *ret_snapshot,
                     uint64_t *lost);
 

@@ -15,7 +15,7 @@
  * A stack is the thread's name and its frames, the outermost first, with ; between them. A frame is "FUNCTION (FILE)".
  */
 
-#define PROFILE_HZ 99 /* not 100, which would be in step with programs' own timers */
+#define PROFILE_HZ 99 /* not 100, to avoid sampling in lockstep with programs' own timers */
 
 #define WAITS_DISK   "[disk]"
 #define WAITS_LOCK   "[lock or condition]"

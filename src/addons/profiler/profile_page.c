@@ -5,7 +5,7 @@
 #include "addons/profiler/profile_text.h"
 #include "formats/view/safe.h"
 
-#define LEAST 0.001 /* share of a frame that is drawn */
+#define LEAST 0.001 /* frames with a smaller fraction of the total are not drawn */
 
 static const char head[] =
     "<!doctype html>\n<html lang=\"en\"><meta charset=\"utf-8\">\n"
@@ -96,7 +96,8 @@ static void draw(struct buf *out, const struct flame *f, double of, double all, 
     struct bytes name = f->name.data ? f->name : bytes_str("all");
     unsigned shade = 0;
 
-    for (size_t i = 0; i < name.len; i++) /* a function has one colour wherever it is */
+    /* Hash the name, so that a function always has the same colour. */
+    for (size_t i = 0; i < name.len; i++)
         shade = (31 * shade + name.data[i]) % 47;
     buf_printf(out, "<div class=frame style=\"--share:%.3f%%;--hue:%u\"><button title=\"",
                100 * f->weight / of, hue + shade);

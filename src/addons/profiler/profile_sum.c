@@ -32,7 +32,7 @@ static void add(json_t *sums, const char *key, size_t len, double weight)
                                           (json_int_t)weight));
 }
 
-/* Where the frame before the one that begins at `at` begins. */
+/* Returns the start of the frame that precedes the frame at `at`. */
 static const char *before(const char *stack, const char *at)
 {
     const char *mark = at > stack ? memrchr(stack, ';', (size_t)(at - 1 - stack)) : NULL;
@@ -40,7 +40,7 @@ static const char *before(const char *stack, const char *at)
     return mark ? mark + 1 : stack;
 }
 
-/* From this frame outwards, the first that has a name and is not libc's; this one if there is none. */
+/* Searches outwards from `frame` for the first named frame outside libc. Falls back to `frame`. */
 static const char *own_function(const char *stack, const char *frame)
 {
     for (const char *at = frame; at > stack; at = before(stack, at)) {
@@ -50,7 +50,7 @@ static const char *own_function(const char *stack, const char *frame)
     return frame;
 }
 
-/* It is always libc that goes to sleep, and mostly libc that fills new memory: these count for its caller. */
+/* Sleeps always happen in libc, and page faults mostly do, so both are attributed to libc's caller. */
 static void add_self(json_t *sums, const char *stack, double weight, const char *kind)
 {
     const char *last = before(stack, stack + strlen(stack) + 1);
@@ -66,7 +66,7 @@ static void add_self(json_t *sums, const char *stack, double weight, const char 
     buf_deinit(&key);
 }
 
-/* A function that calls itself counts once. */
+/* A recursive function counts once per stack. */
 static void add_total(json_t *sums, const char *stack, double weight)
 {
     json_t *seen = json_object();

@@ -1,11 +1,14 @@
 #ifndef KITH_PROFILER_PROFILE_SUM_H
 #define KITH_PROFILER_PROFILE_SUM_H
 /*
- * Profiles of several instances (profile_names.h) as one report, which text, page and `-o json` all show:
+ * Merges the profiles of several instances (profile_names.h) into one report, which is the source of the text, HTML and
+ * JSON output:
  *
- *   instances               each with name, host, method, figures, bottlenecks and notes
- *   cpu, waits, memory      each with `stacks` of all instances, and `top`: the rows of its table, the largest first,
- *                           with name, percent and total_percent (with what it calls); those of waits also with `for`
+ *   instances           each with name, host, method, figures, bottlenecks and notes
+ *   cpu, waits, memory  each with the merged `stacks`, and the table `top`
+ *
+ * The rows of `top` are sorted largest first. They have name, percent and total_percent (including callees). Rows of
+ * waits have `for` instead of total_percent.
  *
  * Profiles come from other hosts: a field that is missing or has the wrong type is treated as empty.
  */
@@ -13,13 +16,13 @@
 
 #define PROFILE_SUM_ROWS 50u
 
-/* `profiles`: an array of them, each with `name` and `host` added. A new reference. */
+/* `profiles` is an array of profiles with `name` and `host` added. Returns a new reference. */
 json_t *profile_sum(const json_t *profiles);
 
-/* The rows of one object of stacks, of the kind "cpu", "waits" or "memory". A new reference. */
+/* Builds the `top` table for stacks of the kind "cpu", "waits" or "memory". Returns a new reference. */
 json_t *profile_sum_top(json_t *stacks, const char *kind);
 
-/* Of an object; 0 or "" where it has no such member. */
+/* These return a member of an object, or 0 or "" if it is missing. */
 double profile_number(const json_t *object, const char *key);
 const char *profile_string(const json_t *object, const char *key);
 

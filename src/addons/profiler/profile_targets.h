@@ -17,11 +17,11 @@ struct profile_target {
     const char *name, *host;
     struct exec request;
     struct buf output, errors;
-    unsigned timeouts; /* in a row */
+    unsigned timeouts; /* consecutive */
     bool done, failed;
 };
 
-struct profile_targets { /* the caller sets the first two, and zeroes the rest */
+struct profile_targets { /* the caller sets the first two fields and zeroes the rest */
     uint32_t duration_ms;
     struct ulid (*new_session)(void);
     struct profile_target items[PROFILE_TARGETS_MAX];
@@ -36,10 +36,11 @@ void profile_targets_deinit(struct profile_targets *all);
 const char *profile_targets_add(struct profile_targets *all, const char *word,
                                 const struct instances *instances);
 
-/* Handles the outcome of sending t->request, and advances that. `response` is NULL if there was none. */
+/* Handles the outcome of sending t->request, and prepares the request for the next poll. `response` is NULL if there
+ * was none. */
 void profile_target_receive(struct profile_target *t, enum wire_kind kind, const void *response);
 
-/* The profile of a target that is done, for profile_sum(). NULL: the reason was appended to *why. */
+/* Returns a finished target's profile for profile_sum(), or NULL after appending the reason to *why. */
 json_t *profile_target_result(struct profile_target *t, struct buf *why);
 
 #endif

@@ -4,12 +4,12 @@
 #include "addons/profiler/profile_sum.h"
 #include "formats/view/safe.h"
 
-#define BAR        20 /* columns of 100 % */
+#define BAR        20 /* width of a 100 % bar, in columns */
 #define INDENT_MAX 40u
 
 struct style {
     size_t rows;
-    double least; /* share of a frame that is shown */
+    double least; /* frames with a smaller fraction of the total are hidden */
 };
 
 static void say_bytes(struct buf *out, const char *before, const json_t *figures, const char *key)

@@ -7,9 +7,9 @@
 
 /* `wide`: with more rows and frames, and flame graphs of waits and memory too. */
 void profile_text(struct buf *out, const json_t *report, bool wide);
-/* The processor's stacks, one on each line with its microseconds: what other flame graph tools read. */
+/* Writes the CPU stacks in the folded format of other flame graph tools: one stack per line, with its microseconds. */
 void profile_text_folded(struct buf *out, const json_t *report);
-/* An instance's figures in three sentences, each on a line. */
+/* Writes an instance's CPU, memory and I/O metrics, one line each. */
 void profile_text_metrics(struct buf *out, const json_t *instance);
 
 #endif

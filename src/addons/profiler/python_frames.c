@@ -19,12 +19,12 @@ enum {
     OWNED_BY_C = 3, /* a frame that only marks where C code called Python */
 };
 
-/* Words of _Py_DebugOffsets, with which the runtime begins from 3.13 on. */
+/* Word indexes in _Py_DebugOffsets, the first member of _PyRuntime since 3.13. */
 enum { DEBUG_FREE_THREADED = 2, DEBUG_INTERPRETERS = 5, DEBUG_THREADS = 9, DEBUG_WORDS = 10 };
 
 struct python_layout {
     unsigned version;
-    unsigned interpreters, threads; /* 0: the runtime says */
+    unsigned interpreters, threads; /* 0: read the offsets from _Py_DebugOffsets */
     unsigned thread_id, thread_frame;
     int cframe_frame; /* -1: the thread points to its frame directly */
     unsigned frame_code, frame_previous, frame_owner;
@@ -92,7 +92,7 @@ static void put_utf8(struct buf *out, uint32_t c)
         buf_byte(out, (uint8_t)(0x80 | (c >> 6 * more & 0x3f)));
 }
 
-/* Of a long one its end. Characters have 1, 2 or 4 bytes (PEP 393). */
+/* Reads a str object, keeping its last TEXT_MAX characters. Characters have 1, 2 or 4 bytes (PEP 393). */
 static const char *text_at(const struct python *p, uint64_t address, struct arena *mem)
 {
     uint8_t head[TEXT_STATE + 1] = {0}, data[4 * TEXT_MAX];
@@ -119,7 +119,7 @@ static const char *text_at(const struct python *p, uint64_t address, struct aren
     return ret;
 }
 
-/* NULL: it is no code object. */
+/* Returns NULL if `address` is not a code object. */
 static const char *name_of(const struct python *p, uint64_t address, struct arena *mem)
 {
     uint8_t code[CODE_QUALNAME + sizeof(uint64_t)];

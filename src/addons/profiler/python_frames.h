@@ -11,16 +11,17 @@ struct python_layout;
 
 struct python {
     pid_t pid;
-    uint64_t runtime;                   /* 0: it is no Python */
-    const struct python_layout *layout; /* NULL: none that can be read */
+    uint64_t runtime;                   /* address of _PyRuntime; 0 if the process is not Python */
+    const struct python_layout *layout; /* NULL if this Python is unsupported */
     uint64_t code_type;
-    uint64_t file; /* the interpreter's: unwinder_file_of() */
+    uint64_t file; /* unwinder_file_of() for the interpreter's code */
     uint64_t interpreters_at, threads_at;
 };
 
 struct python python_find(struct unwinder *u, pid_t pid);
 
-/* "FUNCTION (FILE)" in mem, the innermost first. `own_id`: task_own_id(). Returns how many. */
+/* Fills `ret` with "FUNCTION (FILE)" strings in `mem`, innermost first, and returns their count. `ns_tid` comes from
+ * task_ns_tid(). */
 unsigned python_frames(const struct python *p, pid_t own_id, const char *ret[UNWINDER_DEPTH],
                        struct arena *mem);
 

@@ -16,12 +16,12 @@
 #define FEW_SAMPLES 30
 #define TICK_US     (KITH_SEC / PROFILE_HZ)
 #define LOOK_SHARE  20
-#define EAGER_RINGS 16u /* so many threads get one before they have run */
+#define EAGER_RINGS 16u /* up to this many threads get a ring before they have run */
 
 struct process {
     struct stacks stacks;
-    struct task_usage usage; /* at the last look */
-    uint64_t look;           /* in which it was last seen */
+    struct task_usage usage; /* at the last scan */
+    uint64_t look;           /* number of the last scan that found the process */
     UT_hash_handle hh;       /* by stacks.pid */
 };
 
@@ -31,10 +31,10 @@ struct thread {
     struct task_state state;
     struct task_times first, last;
     struct perf_ring ring;
-    bool no_ring;        /* it was refused one */
-    bool active;         /* it has run since the look before the last */
-    uint64_t sampled_us; /* without a ring: how long it had run at its last sample */
-    struct buf wait;     /* the stack of its sleep at the last look; empty: it ran */
+    bool no_ring;        /* no perf ring is available, so sample through /proc */
+    bool active;         /* was running at the last scan, or had run since the scan before */
+    uint64_t sampled_us; /* without a ring: CPU time at the last sample */
+    struct buf wait;     /* stack in which it slept at the last scan; empty if it was running */
     uint64_t look;
     UT_hash_handle hh;
 };
@@ -46,7 +46,7 @@ struct sampler {
     uint64_t look;
     kith_time now_us, looked_us;
     unsigned rings;
-    int ring_error; /* of the last one that was refused */
+    int ring_error; /* errno of the last failed perf_ring_open() */
     bool any_ring, unreadable, unstoppable, other_python, too_many;
     json_t *cpu, *waits, *memory;
     uint64_t counts[TASK_COUNTS], queued_us, busiest_us, lost;
@@ -68,7 +68,7 @@ static void fold(struct sampler *s, struct thread *t, const struct snapshot *sna
         s->unreadable = task_state(stacks->pid, t->tid).letter && s->look == 1;
 }
 
-/* ---- threads that run ---- */
+/* ---- running threads ---- */
 
 static void drain(struct sampler *s, struct thread *t)
 {
@@ -101,7 +101,7 @@ static void open_ring(struct sampler *s, struct thread *t)
     s->any_ring = s->any_ring || !t->no_ring;
 }
 
-/* The sample stands for all the time that the thread has run since the one before. */
+/* The sample is weighted by the thread's CPU time since its previous sample. */
 static void sample_by_proc(struct sampler *s, struct thread *t)
 {
     struct stacks *stacks = &t->process->stacks;
@@ -122,7 +122,7 @@ static void sample_by_proc(struct sampler *s, struct thread *t)
     t->sampled_us = ran_us;
 }
 
-/* False: no thread needs it. */
+/* Returns false if no thread needs sampling through /proc. */
 static bool tick(struct sampler *s)
 {
     bool needed = false;
@@ -162,7 +162,7 @@ static void wait_for_samples(struct sampler *s, kith_time until_us)
     }
 }
 
-/* ---- a look at all ---- */
+/* ---- periodic scan ---- */
 
 static void look_at_sleep(struct sampler *s, struct thread *t)
 {
@@ -201,7 +201,7 @@ static struct thread *find_thread(struct sampler *s, struct process *p, pid_t ti
     return t;
 }
 
-/* One that has not run since the last look sleeps where it did, so a pool of idle threads costs one file each. */
+/* A thread that has not run since the last scan has the same stack, so an idle thread costs only one file read. */
 static void look_at_thread(struct sampler *s, struct thread *t)
 {
     struct task_times now = task_times(t->process->stacks.pid, t->tid);
@@ -219,7 +219,8 @@ static void look_at_thread(struct sampler *s, struct thread *t)
     t->look = s->look;
 }
 
-/* NULL: it has ended, or was looked at already. All that a new process has used is counted. */
+/* Returns NULL if the process has exited, or this scan has already visited it. For a process found after the first
+ * scan, all usage since its start counts. */
 static struct process *look_at_usage(struct sampler *s, pid_t pid)
 {
     struct task_usage now;
@@ -253,7 +254,7 @@ static pid_t pid_at(const struct buf *list, size_t at)
     return pid;
 }
 
-/* Its children are appended to those that are still to be looked at. */
+/* When profiling descendants, appends the process's children to the work list `pids`. */
 static void look_at_process(struct sampler *s, pid_t pid, struct buf *pids)
 {
     struct process *p = look_at_usage(s, pid);
@@ -319,7 +320,7 @@ static void note_sizes(struct sampler *s)
         s->threads_most = HASH_COUNT(s->threads);
 }
 
-/* Returns when the next one is due. */
+/* Returns when the next scan is due. */
 static kith_time look(struct sampler *s)
 {
     kith_time began_us = clock_thread_cpu_us();
@@ -330,7 +331,7 @@ static kith_time look(struct sampler *s)
     s->look++;
     s->resident = 0;
     HASH_FIND_INT(s->processes, &first, known);
-    if (s->look == 1 || known) /* once it has ended its number may become another's */
+    if (s->look == 1 || known) /* once the process has exited, its pid may be reused */
         buf_append(&pids, &first, sizeof(first));
     if (family && family != first && pids.len)
         task_children(family, family, &pids);
@@ -404,7 +405,7 @@ static json_t *notes_of(const struct sampler *s, bool ended)
     return ret;
 }
 
-/* Returns how long it took. */
+/* Returns the elapsed time. */
 static kith_time sample(struct sampler *s)
 {
     kith_time began_us = s->now_us = clock_now_us(), end_us = began_us + s->config->for_us;

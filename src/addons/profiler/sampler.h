@@ -7,8 +7,8 @@
  * times a second for running threads. Python stacks are then read from memory, and other stacks by stopping the thread
  * briefly.
  *
- * Every SAMPLER_LOOK_US it scans for new threads and processes, and records where sleeping threads wait. It may miss
- * those with a shorter life. With many threads it scans less often, so that scanning takes 5 % of one core.
+ * Every SAMPLER_SCAN_US the sampler scans for new threads and processes, and records where sleeping threads wait. It
+ * may miss shorter-lived threads. With many threads it scans less often, so that scanning takes 5 % of one core.
  */
 #include "lib/base/time.h"
 
@@ -17,17 +17,18 @@
 #include <sys/types.h>
 
 #define SAMPLER_LOOK_US     (53 * KITH_MS)
-#define SAMPLER_THREADS_MAX 4096u /* more are left out */
-#define SAMPLER_RINGS_MAX   256u  /* for threads that have run; more are sampled by /proc */
+#define SAMPLER_THREADS_MAX 4096u /* further threads are omitted */
+#define SAMPLER_RINGS_MAX   256u  /* further active threads are sampled through /proc */
 
 struct sampler_config {
     pid_t pid;
-    pid_t family; /* all that descend from this process count, too; 0: none */
+    pid_t family; /* also profile all descendants of this process; 0: none */
     kith_time for_us;
     bool no_perf;
 };
 
-/* Returns after that time, or when all processes have ended: a new reference. NULL: there is no such process. */
+/* Blocks for duration_us, or until all processes have exited. Returns a new reference, or NULL if the process does
+ * not exist. */
 json_t *sampler_run(const struct sampler_config *config);
 
 #endif

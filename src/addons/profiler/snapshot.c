@@ -82,7 +82,7 @@ bool snapshot_by_stop(struct snapshot *ret, pid_t tid)
         snapshot_of_perf(ret, as_perf);
         ret->stack_len = task_peek(tid, ret->sp, ret->stack, sizeof(ret->stack));
     }
-    /* It may have stopped for a signal instead, which it must still get. */
+    /* If the thread stopped for a signal instead, deliver that signal. */
     ptrace(PTRACE_DETACH, tid, 0L, status >> 16 ? 0L : (long)WSTOPSIG(status));
     return got;
 }

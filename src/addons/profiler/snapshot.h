@@ -9,25 +9,27 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#define SNAPSHOT_STACK 32768u /* bytes; callers beyond are not seen */
+#define SNAPSHOT_STACK 32768u /* bytes; callers deeper in the stack are lost */
 #define SNAPSHOT_REGS  32u
 
 struct snapshot {
     uint64_t pc, sp;
-    uint64_t regs[SNAPSHOT_REGS]; /* by their numbers in DWARF */
-    uint32_t known;               /* a bit for each */
+    uint64_t regs[SNAPSHOT_REGS]; /* indexed by DWARF register number */
+    uint32_t known;               /* bitmask of the valid entries of regs */
     size_t stack_len;
     uint8_t stack[SNAPSHOT_STACK]; /* from sp upwards */
 };
 
-/* For perf_event_attr.sample_regs_user, and what a sample has of them. The stack is the caller's to fill in. */
+/* The mask for perf_event_attr.sample_regs_user, and the conversion of registers sampled with it. The caller fills
+ * in the stack. */
 uint64_t snapshot_perf_mask(void);
 void snapshot_of_perf(struct snapshot *ret, const uint64_t *regs);
 
-/* Of a thread that sleeps in the kernel, which tells no more than these two. It is not disturbed. */
+/* Captures a sleeping thread without disturbing it. The kernel exposes only its sp and pc. */
 void snapshot_of_sleeper(struct snapshot *ret, pid_t pid, uint64_t sp, uint64_t pc);
 
-/* Of one that runs, which is stopped by ptrace(2) meanwhile. False: that is not allowed, or it has ended. */
+/* Captures a running thread by stopping it briefly with ptrace(2). Returns false if ptrace is not permitted, or the
+ * thread has exited. */
 bool snapshot_by_stop(struct snapshot *ret, pid_t tid);
 
 #endif

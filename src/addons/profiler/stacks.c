@@ -19,13 +19,13 @@ void stacks_refresh(struct stacks *s, kith_time now_us)
         stacks_deinit(s);
         s->unwinder = unwinder_new(s->pid);
     }
-    /* An interpreter that has just been started may not say its version yet. */
+    /* The version of a newly started interpreter may not be readable yet, so retry. */
     if (s->unwinder && !s->python.layout && (!s->looked_us || s->python.runtime))
         s->python = python_find(s->unwinder, s->pid);
     s->looked_us = now_us;
 }
 
-/* Names are the program's own: any bytes. */
+/* Names come from the profiled program, and may contain any bytes. */
 static void add_name(struct buf *out, const char *name, struct arena *mem)
 {
     struct bytes text = wire_text_make(mem, bytes_str(*name ? name : "?"), NAME_MAX_BYTES);
@@ -35,7 +35,7 @@ static void add_name(struct buf *out, const char *name, struct arena *mem)
         buf_byte(out, text.data[i] == ';' || text.data[i] < ' ' ? '_' : text.data[i]);
 }
 
-/* A stripped library has symbols for its entries alone: what these call within it counts for them. */
+/* A stripped library has symbols only for its entry points, so its internal frames are attributed to those. */
 static void add_native(struct buf *out, struct unwinder *u, const uint64_t *addresses, unsigned n,
                        struct arena *mem)
 {
@@ -54,13 +54,14 @@ void stacks_fold(struct stacks *s, const char *thread, pid_t own_id,
     const char *functions[UNWINDER_DEPTH];
     uint64_t addresses[UNWINDER_DEPTH];
     struct arena mem = {0};
-    unsigned python = python_frames(&s->python, own_id, functions, &mem); /* first: it runs on */
+    /* Read the Python stack first, because the thread keeps running. */
+    unsigned python = python_frames(&s->python, own_id, functions, &mem);
     unsigned all = s->unwinder && snapshot ? unwinder_walk(s->unwinder, snapshot, addresses) : 0;
     unsigned native = python ? 0 : all;
 
     while (native < all && unwinder_file_of(s->unwinder, addresses[native]) != s->python.file)
         native++;
-    /* An address outside of all code is where a walk went wrong. */
+    /* An address outside all mapped files means that unwinding went wrong there. */
     while (native > 1 && !unwinder_file_of(s->unwinder, addresses[native - 1]))
         native--;
     buf_reset(ret);

@@ -10,21 +10,21 @@
 
 #include <jansson.h>
 
-#define STACKS_MAX 20000u /* different ones of a kind; what comes then is counted as one */
+#define STACKS_MAX 20000u /* distinct stacks per kind; further stacks share one entry */
 
 struct stacks { /* set `pid`, and zero the rest */
     pid_t pid;
     struct unwinder *unwinder;
     struct python python;
-    kith_time looked_us; /* at what it has mapped */
+    kith_time looked_us; /* when the mappings were last checked */
 };
 
 void stacks_deinit(struct stacks *s);
 
-/* Loads the process's code, and now and then looks whether that is still the same. */
+/* Loads the process's code mappings, and periodically reloads them if they have changed. */
 void stacks_refresh(struct stacks *s, kith_time now_us);
 
-/* In place of what `ret` held. `snapshot` NULL: there is none. */
+/* Replaces the contents of `ret` with the thread's stack in folded format. `snapshot` may be NULL. */
 void stacks_fold(struct stacks *s, const char *thread, pid_t own_id,
                  const struct snapshot *snapshot, struct buf *ret);
 

@@ -15,7 +15,7 @@
 
 enum { STAT_MAJOR_FAULTS = 12, STAT_USER = 14, STAT_SYSTEM = 15, STAT_RESIDENT = 24 };
 
-/* tid 0: of the whole process. */
+/* With tid 0, reads the file of the whole process. */
 bool task_file(pid_t pid, pid_t tid, const char *name, struct buf *ret)
 {
     char path[PATH_ROOM], chunk[4096];
@@ -35,7 +35,7 @@ bool task_file(pid_t pid, pid_t tid, const char *name, struct buf *ret)
     return ret->len > 0;
 }
 
-/* By its number in proc(5). The name, which is the second, may hold anything. */
+/* Fields are numbered as in proc(5). The second one, the name, may contain any character. */
 static uint64_t stat_field(const char *stat, unsigned number)
 {
     const char *at = strrchr(stat, ')');
@@ -143,7 +143,7 @@ static const char *waits_for(long call, char letter)
     }
     if (letter == 'T' || letter == 't')
         return WAITS_STOP;
-    /* The parent of a vfork() cannot be interrupted either. */
+    /* The parent of a vfork() is also in state D. */
     return letter == 'D' && strcmp(what, WAITS_CHILD) != 0 ? WAITS_DISK : what;
 }
 
@@ -153,7 +153,7 @@ struct task_wait task_wait(pid_t pid, pid_t tid, char letter)
     struct buf file = {0};
     char *at;
 
-    task_file(pid, tid, "syscall", &file); /* the number, arguments, and at the end sp and pc */
+    task_file(pid, tid, "syscall", &file); /* syscall number, arguments, sp, pc */
     long call = strtol(buf_cstr(&file), &at, 10);
 
     ret.what = waits_for(at == (char *)file.data || !file.len ? -1 : call, letter);

@@ -11,7 +11,7 @@ enum task_count { /* since the start of the process */
                   TASK_MAJOR_FAULTS,
                   TASK_DISK_READ,
                   TASK_DISK_WRITTEN,
-                  TASK_READ, /* bytes by read() and its like, whatever from */
+                  TASK_READ, /* bytes from read() and similar calls, from any source */
                   TASK_WRITTEN,
                   TASK_IO_CALLS,
                   TASK_COUNTS
@@ -23,38 +23,38 @@ struct task_usage {
 };
 
 struct task_times {
-    uint64_t ran_us, queued_us; /* on a processor, and waiting for one */
-    uint64_t turns;             /* how often it got one */
+    uint64_t ran_us, queued_us; /* time on a CPU, and on the run queue */
+    uint64_t turns;             /* how often the thread was scheduled */
 };
 
+/* `letter` is R if runnable, S if sleeping, D in uninterruptible sleep, and 0 after exit. */
 struct task_state {
-    char
-        letter; /* R: it runs or could; S: it sleeps; D: it cannot be interrupted; 0: it has ended */
+    char letter;
     char name[16]; /* of the thread */
 };
 
 struct task_wait {
-    const char *what; /* static: one of those in profile_names.h */
+    const char *what; /* a WAITS_* constant of profile_names.h */
     uint64_t sp, pc;
 };
 
-/* A file of the thread, in place of what `ret` held. False: it is empty or not there. */
+/* Reads a thread's /proc file into `ret`, replacing its contents. Returns false if the file is empty or missing. */
 bool task_file(pid_t pid, pid_t tid, const char *name, struct buf *ret);
 
-/* False: it has ended. */
+/* Returns false if the process has exited. */
 bool task_usage(pid_t pid, struct task_usage *ret);
 struct task_times task_times(pid_t pid, pid_t tid);
 struct task_state task_state(pid_t pid, pid_t tid);
-/* Of a thread in the state of this letter, which is not R. */
+/* Finds what a thread waits for. `letter` is its state, and must not be R. */
 struct task_wait task_wait(pid_t pid, pid_t tid, char letter);
-/* What the thread calls itself: another number in a container. */
+/* Returns the thread's id in its own PID namespace, which differs from `tid` in a container. */
 pid_t task_own_id(pid_t pid, pid_t tid);
 
 /* These append pid_t's. */
 void task_threads(pid_t pid, struct buf *ret);
 void task_children(pid_t pid, pid_t tid, struct buf *ret);
 
-/* Reads the process's memory, as far as it is there. Returns how many bytes. */
+/* Reads the process's memory, as far as it is mapped. Returns the number of bytes read. */
 size_t task_peek(pid_t pid, uint64_t address, void *ret, size_t size);
 
 #endif

@@ -18,13 +18,13 @@
 
 #define DELETED " (deleted)"
 
-struct named { /* libdw goes through all symbols for each question */
+struct named { /* cached because libdw scans all symbols for each lookup */
     uint64_t address;
     const char *name;
     UT_hash_handle hh;
 };
 
-struct mapping { /* of code in a file */
+struct mapping { /* an executable mapping of a file */
     uint64_t begin, end, offset, device, inode;
 };
 
@@ -32,12 +32,12 @@ struct unwinder {
     pid_t pid;
     Dwfl *dwfl;
     bool attached;
-    struct buf code;          /* the lines of its maps that are about code in files */
-    struct mapping *mappings; /* the same lines, in the order of their addresses */
+    struct buf code;          /* the lines of /proc/PID/maps for executable file mappings */
+    struct mapping *mappings; /* the same lines parsed, sorted by address */
     size_t mappings_n;
     struct named *names;
     struct arena mem;
-    const struct snapshot *snapshot; /* these three are of the walk that is going on */
+    const struct snapshot *snapshot; /* this and the next two fields belong to the current walk */
     uint64_t *found;
     unsigned found_n;
 };
@@ -156,7 +156,7 @@ static uint64_t address_in_file(const struct unwinder *u, uint64_t address)
     return whole->begin + (offset - whole->offset);
 }
 
-/* ---- the thread that libdw unwinds is the snapshot ---- */
+/* ---- libdw callbacks that present the snapshot as a thread ---- */
 
 static pid_t next_thread(Dwfl *dwfl, void *arg, void **thread)
 {
@@ -244,7 +244,7 @@ static int take_frame(Dwfl_Frame *frame, void *arg)
 
     if (!dwfl_frame_pc(frame, &pc, &interrupted))
         return DWARF_CB_ABORT;
-    /* A return address is behind the call, which may be the last instruction of its function. */
+    /* A return address points after the call, which may be the last instruction of its function. */
     u->found[u->found_n++] = interrupted ? pc : pc - 1;
     return u->found_n < UNWINDER_DEPTH ? DWARF_CB_OK : DWARF_CB_ABORT;
 }
@@ -262,7 +262,7 @@ unsigned unwinder_walk(struct unwinder *u, const struct snapshot *s, uint64_t re
 
 /* ---- names ---- */
 
-/* Without the version of a symbol, and what gcc adds to the name of a function's part or copy. */
+/* Length of a name without its symbol version and gcc's suffixes for split or cloned functions. */
 static size_t plain_len(const char *function)
 {
     static const char *const marks[] = {"@", ".cold", ".part.", ".isra.", ".constprop."};

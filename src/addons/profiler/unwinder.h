@@ -1,9 +1,9 @@
 #ifndef KITH_PROFILER_UNWINDER_H
 #define KITH_PROFILER_UNWINDER_H
 /*
- * The calls that led to a snapshot, and the names of their functions, by elfutils' libdw. It follows the tables in
- * .eh_frame, so programs need no frame pointers. Files are opened as the process sees them, which may be in a
- * container. Names come from their symbols, or from /usr/lib/debug of this host; nothing is fetched.
+ * Unwinds the stack of a snapshot and resolves function names, using elfutils' libdw. It follows the tables in
+ * .eh_frame, so programs need no frame pointers. Files are opened through the process's root, which may be a
+ * container's. Names come from the files' symbols or from this host's /usr/lib/debug; nothing is downloaded.
  */
 #include "addons/profiler/snapshot.h"
 
@@ -11,20 +11,21 @@
 
 struct unwinder;
 
-/* Of the code that the process has mapped now. NULL: its memory may not be looked at, or it has ended. */
+/* Covers the code that the process has mapped now. Returns NULL if access to the process is denied, or it has
+ * exited. */
 struct unwinder *unwinder_new(pid_t pid);
-void unwinder_free(struct unwinder *u); /* fine with NULL */
-/* It has loaded other code since, or has become another program. */
+void unwinder_free(struct unwinder *u); /* accepts NULL */
+/* True if the code mappings have changed since unwinder_new(), as after dlopen() or exec(). */
 bool unwinder_is_stale(const struct unwinder *u);
 
-/* Addresses, the innermost first. Returns how many: at least one. */
+/* Fills `ret` with code addresses, innermost first. Returns their count, which is at least one. */
 unsigned unwinder_walk(struct unwinder *u, const struct snapshot *s, uint64_t ret[UNWINDER_DEPTH]);
 
 /* "FUNCTION (FILE)", with ? for a function without a symbol. Borrowed until the unwinder is freed. */
 const char *unwinder_name(struct unwinder *u, uint64_t address);
-/* Where the file that holds this address begins; 0: none does. */
+/* Returns the base address of the file mapped at `address`, or 0 if there is none. */
 uint64_t unwinder_file_of(struct unwinder *u, uint64_t address);
-/* The address of a symbol in a file whose name has `file` in it; 0: there is none. */
+/* Returns the address of a symbol in a file whose name contains `file`, or 0 if not found. */
 uint64_t unwinder_symbol(struct unwinder *u, const char *file, const char *symbol);
 
 #endif

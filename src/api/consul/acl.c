@@ -17,7 +17,7 @@ bool acl_begin_read(struct exchange *x)
     if (!http_auth_need(x, ACCESS_RIGHT_READ, authority_all(OBJECT_KIND_ACCESS)) ||
         consul_check_place(x) || exchange_blocks(x, &x->hub->roles))
         return false;
-    x->answer.fleeting = true; /* what is kept is for everybody */
+    x->answer.fleeting = true; /* the response cache is shared by all callers */
     return true;
 }
 
@@ -68,7 +68,7 @@ struct bytes acl_fresh_uuid(struct arena *mem)
     return arena_bytes(mem, bytes_str(bearer_uuid(bytes_of(&drawn, sizeof(drawn))).s));
 }
 
-/* False: it does not begin so. */
+/* Returns false if `name` does not start with `prefix`. */
 static bool behind(struct bytes name, const char *prefix, struct bytes *ret)
 {
     size_t len = strlen(prefix);
@@ -84,7 +84,7 @@ static bool is_management(const struct role_row *role)
     return bytes_equal_str(role->name, ROLEBOOK_ADMIN);
 }
 
-/* What it is for Consul's clients: Kith's own roles are roles. */
+/* To Consul's clients, the admin role is a policy, and Kith's other native roles are roles. */
 static bool is_kind(const struct role_row *role, const char *kind)
 {
     bool policy = is_management(role) || bytes_starts(role->name, bytes_str(ACL_POLICY));
@@ -99,7 +99,7 @@ static struct bytes name_of(const struct role_row *role)
                                : role->name;
 }
 
-/* In the role, or in *room. */
+/* The result may point into the role or into *storage. */
 static struct bytes id_of(const struct role_row *role, struct bearer_uuid *room)
 {
     struct bytes id;
@@ -161,12 +161,12 @@ void acl_write_version(struct buf *out, int64_t made_ms, int64_t changed_ms)
 
 /* ---- links ---- */
 
+/* `kind` is the prefix of the linked role's name. */
 static const struct link_kind {
-    const char *list; /* of a token or role */
-    const char
-        *kind; /* ACL_POLICY or ACL_ROLE; or what the name of an identity's role begins with */
-    const char *name;  /* the member that names an identity; NULL: it is none */
-    const char *where; /* and that says where it counts */
+    const char *list; /* JSON member of a token or role */
+    const char *kind;
+    const char *name;  /* JSON member with an identity's name; NULL if not an identity */
+    const char *where; /* JSON member with an identity's datacenters */
 } link_kinds[] = {
     {"Policies", ACL_POLICY, NULL, NULL},
     {"Roles", ACL_ROLE, NULL, NULL},
@@ -191,7 +191,8 @@ bool acl_counts_here(const struct exchange *x, json_t *where)
     return json_array_size(where) == 0;
 }
 
-/* Empty: r->why, or an identity that is for other clusters. */
+/* Returns the linked role's name. It is empty on error (r->why is set), and for an identity that applies only to
+ * other clusters. */
 static struct bytes read_link(struct exchange *x, struct consul_reader *r,
                               const struct link_kind *k, json_t *link)
 {
@@ -244,7 +245,7 @@ int acl_read_links(struct exchange *x, struct consul_reader *r, json_t *body,
     return r->why != NULL;
 }
 
-/* Nothing, where it is of another kind or not there any more. */
+/* Writes nothing if the role is of another kind, or no longer exists. */
 static void write_link(struct buf *out, const struct exchange *x, const struct link_kind *k,
                        struct bytes name)
 {

@@ -14,18 +14,18 @@
 #include "api/consul/consul_json.h"
 #include "api/http/exchange.h"
 
-#define ACL_POLICY "consul-policy:" /* and its ID: the name of the role */
+#define ACL_POLICY "consul-policy:" /* a role's name is this prefix plus the ID */
 #define ACL_ROLE   "consul-role:"
 
 #define ACL_MANAGEMENT_ID   "00000000-0000-0000-0000-000000000001"
 #define ACL_MANAGEMENT_NAME "global-management"
 #define ACL_ANONYMOUS_ID    "00000000-0000-0000-0000-000000000002"
 
-/* Handlers: acl_roles.c, whose route says whether it is about policies or roles. */
+/* Handlers in acl_roles.c. The route selects policies or roles. */
 void acl_list(struct exchange *x);
 void acl_get(struct exchange *x);
 void acl_get_named(struct exchange *x);
-void acl_put(struct exchange *x); /* makes one, or with an ID changes it */
+void acl_put(struct exchange *x); /* creates, or updates if the path has an ID */
 void acl_delete(struct exchange *x);
 
 /* acl_tokens.c */
@@ -40,33 +40,35 @@ void acl_token_delete(struct exchange *x);
 void acl_login(struct exchange *x);
 void acl_logout(struct exchange *x);
 
-/* -- what they have in common: acl.c -- */
+/* -- shared helpers: acl.c -- */
 
-/* False: he may not, or waits for a change; the handler returns. */
+/* Returns false if the request was refused, or blocks until a change. The handler must then return. */
 bool acl_begin_read(struct exchange *x);
-/* The body, if he may grant; an empty object where there is none. NULL: the answer says why not. The caller's to give
- * back. */
+/* Checks the grant permission and parses the body, which defaults to an empty object. Returns a new reference, or
+ * NULL after setting an error response. */
 json_t *acl_begin_write(struct exchange *x);
 void acl_ask(struct exchange *x, enum wire_kind kind, const void *request, exchange_answered *then);
-/* What Consul answers to a deletion. */
+/* Responds with `true`, as Consul does after a deletion. */
 void acl_answer_true(struct exchange *x, enum wire_kind kind, struct bytes payload);
 
 struct bytes acl_fresh_uuid(struct arena *mem);
-/* `kind` is ACL_POLICY or ACL_ROLE. NULL: there is none. */
+/* `kind` is ACL_POLICY or ACL_ROLE. These return NULL if not found. */
 const struct role_row *acl_find(const struct rolebook *book, const char *kind, struct bytes id);
 const struct role_row *acl_find_named(const struct rolebook *book, const char *kind,
                                       struct bytes name);
-/* ID and Name, as members of an object. */
+/* Writes the JSON members ID and Name. */
 void acl_write_names(struct buf *out, const struct role_row *role);
-/* Whether what says where it counts, a list or one name, has this cluster. What says nothing counts everywhere. */
+/* True if `datacenters`, a list or a single name, includes this cluster. An absent or empty list includes all
+ * clusters. */
 bool acl_counts_here(const struct exchange *x, json_t *where);
 
-/* Policies, Roles, ServiceIdentities and NodeIdentities of a token or role, as names of roles. 0, or 1 and r->why. */
+/* Converts the Policies, Roles, ServiceIdentities and NodeIdentities of a token or role to role names. Returns 0, or
+ * 1 with r->why set. */
 int acl_read_links(struct exchange *x, struct consul_reader *r, json_t *body,
                    const struct bytes **ret, uint32_t *ret_n);
 void acl_write_links(struct buf *out, const struct exchange *x, const struct bytes *names,
                      uint32_t n);
-/* Hash, CreateIndex and ModifyIndex, which go by its times. */
+/* Writes Hash, CreateIndex and ModifyIndex, all derived from the timestamps. */
 void acl_write_version(struct buf *out, int64_t made_ms, int64_t changed_ms);
 
 #endif

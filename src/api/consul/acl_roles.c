@@ -16,13 +16,13 @@ static const char *kind_of(const struct exchange *x)
     return is_about_policies(x) ? ACL_POLICY : ACL_ROLE;
 }
 
-/* It was made through this API. */
+/* True if the role was created through this API. */
 static bool is_ours(const struct exchange *x, const struct role_row *role)
 {
     return bytes_starts(role->name, bytes_str(kind_of(x)));
 }
 
-/* ---- read ---- */
+/* ---- reads ---- */
 
 static void write_one(struct buf *out, const struct exchange *x, const struct role_row *role,
                       bool rules)
@@ -83,7 +83,7 @@ void acl_list(struct exchange *x)
     json_close(out, ']');
 }
 
-/* ---- changed ---- */
+/* ---- writes ---- */
 
 static bool is_name(struct bytes name)
 {
@@ -138,7 +138,8 @@ static int read_one(struct exchange *x, struct consul_reader *r, json_t *body, s
     return acl_read_links(x, r, body, &ret->includes, &ret->includes_n);
 }
 
-/* The one that the path names, if it can be changed here. NULL: the answer says why not. */
+/* Returns the role that the path names, if this API may modify it. Otherwise sets an error response and returns
+ * NULL. */
 static const struct role_row *find_changed(struct exchange *x)
 {
     const struct role_row *role = acl_find(&x->hub->rolebook, kind_of(x), x->match.args[0]);
@@ -152,7 +153,7 @@ static const struct role_row *find_changed(struct exchange *x)
     return role && is_ours(x, role) ? role : NULL;
 }
 
-/* The rolebook hears of a change before its answer comes, unless there are very many at once. */
+/* The rolebook is updated before the peer's reply arrives, except during a large burst of changes. */
 static void written(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
     struct role_row *role = x->work;

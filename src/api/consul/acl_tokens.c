@@ -12,12 +12,12 @@
 #include <string.h>
 #include <time.h>
 
-#define BOOTSTRAP "bootstrap" /* the name of that token */
+#define BOOTSTRAP "bootstrap" /* name of the bootstrap token */
 #define UUID_LEN  36
 
-/* ---- read ---- */
+/* ---- reads ---- */
 
-/* `secret`: empty where it is not known. */
+/* `secret` is empty if unknown. */
 static void write_token(struct buf *out, const struct exchange *x, const struct token_row *token,
                         struct bytes secret)
 {
@@ -46,7 +46,7 @@ static bool is_anonymous(const struct exchange *x)
     return bytes_equal_str(x->match.args[0], ACL_ANONYMOUS_ID);
 }
 
-/* With what this role includes; NULL: there is none. */
+/* The anonymous token links the roles that `role` includes. `role` may be NULL. */
 static void write_anonymous(struct buf *out, const struct exchange *x, const struct role_row *role)
 {
     struct token_row token = {.accessor = bytes_str(ACL_ANONYMOUS_ID),
@@ -65,7 +65,7 @@ static const struct role_row *anonymous_role(const struct exchange *x)
     return e ? &e->role : NULL;
 }
 
-/* The one that the path names. NULL: the answer is that there is none. */
+/* Returns the token that the path names, or NULL after setting an error response. */
 static const struct rolebook_entry *find(struct exchange *x)
 {
     const struct rolebook_entry *e = rolebook_accessor(&x->hub->rolebook, x->match.args[0]);
@@ -88,7 +88,7 @@ void acl_token_get(struct exchange *x)
         write_token(answer_json(x), x, &e->token, /* secret= */ (struct bytes){0});
 }
 
-/* A parameter that names a policy or a role by its ID. */
+/* True if the query parameter is absent, or is the ID of a policy or role that the token links. */
 static bool has_link(const struct exchange *x, const struct token_row *token, const char *parameter,
                      const char *kind)
 {
@@ -147,7 +147,7 @@ void acl_token_self(struct exchange *x)
         consul_no_acl(x);
 }
 
-/* ---- made ---- */
+/* ---- creation ---- */
 
 static void written(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
@@ -162,7 +162,7 @@ static void written(struct exchange *x, enum wire_kind kind, struct bytes payloa
         write_token(answer_json(x), x, &says.tokens[0], secret ? *secret : (struct bytes){0});
 }
 
-/* With this secret, or without one with a fresh one. */
+/* Generates a random secret if `secret` is empty. */
 static void make(struct exchange *x, struct put_token *request, struct bytes secret)
 {
     struct bytes *kept = x->work = arena_alloc(&x->mem, sizeof(*kept));
@@ -185,7 +185,7 @@ static int read_uuid(struct consul_reader *r, json_t *body, const char *name, st
     return 0;
 }
 
-/* RFC 3339; fractions of a second are left out. */
+/* Parses RFC 3339, ignoring fractions of a second. */
 static int read_time(struct consul_reader *r, json_t *value, int64_t *ret_ms)
 {
     struct tm says = {0}, zone = {0};
@@ -199,14 +199,14 @@ static int read_time(struct consul_reader *r, json_t *value, int64_t *ret_ms)
     if (!rest || *rest)
         return consul_refuse(r, "ExpirationTime must be a time such as 2027-01-31T12:00:00Z");
     *ret_ms = ((int64_t)timegm(&says) - zone.tm_gmtoff) * 1000;
-    if (says.tm_year == 1 - 1900) /* as Go writes no time at all */
+    if (says.tm_year == 1 - 1900) /* Go's zero time, which means unset */
         *ret_ms = 0;
     else if (*ret_ms <= 0)
         return consul_refuse(r, "ExpirationTime has passed");
     return 0;
 }
 
-/* What can be changed later, too. */
+/* Reads the fields that an update may also change. */
 static int read_token(struct exchange *x, struct consul_reader *r, json_t *body,
                       struct token_row *ret)
 {
@@ -278,7 +278,8 @@ static bool was_bootstrapped(const struct rolebook *book)
     return e != NULL;
 }
 
-/* Consul gives it to whoever asks first. Here that would be any process of the host, so it takes the right to grant. */
+/* Consul gives the bootstrap token to the first caller. Here that could be any local process, so the grant
+ * permission is required. */
 void acl_bootstrap(struct exchange *x)
 {
     struct consul_reader r = {.mem = &x->mem};
@@ -302,7 +303,7 @@ void acl_bootstrap(struct exchange *x)
     json_decref(body);
 }
 
-/* ---- changed and ended ---- */
+/* ---- update and deletion ---- */
 
 static void anonymous_written(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {

@@ -8,11 +8,11 @@
 
 /* ---- queries ---- */
 
-/* Writes what is of an instance, each with its ID before it. */
+/* Writes an instance's service or checks as JSON members keyed by ID. */
 typedef void own_writer(struct buf *out, struct exchange *x, const struct consul_group *g,
                         const struct filter *filter);
 
-struct own_list { /* while it is written */
+struct own_list { /* state between the slices of a response */
     own_writer *write;
     const struct filter *filter;
 };
@@ -29,7 +29,7 @@ static void write_own(struct exchange *x, const struct dir_service *s)
     }
 }
 
-/* Of each instance that this peer answers for, and the end of the answer. */
+/* Calls `write` for each instance on this host, and closes the response. */
 static void each_own(struct exchange *x, own_writer *write, const struct filter *filter)
 {
     struct own_list *list = arena_alloc(&x->mem, sizeof(*list));
@@ -73,7 +73,6 @@ static void write_own_checks(struct buf *out, struct exchange *x, const struct c
     }
 }
 
-/* Checks of this host. */
 static void write_host_checks(struct buf *out, struct exchange *x, const struct filter *filter)
 {
     const struct dir_member *m = directory_member(&x->hub->directory, &x->hub->self);
@@ -102,7 +101,6 @@ void consul_agent_services(struct exchange *x)
     each_own(x, write_own_service, filter);
 }
 
-/* One by its ID. */
 void consul_agent_service(struct exchange *x)
 {
     struct directory *d = &x->hub->directory;

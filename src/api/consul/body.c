@@ -7,11 +7,11 @@
 
 #include <string.h>
 
-#define RESERVED "kith-" /* names in Meta */
+#define RESERVED "kith-" /* prefix of reserved keys in Meta */
 
 /* ---- parts of a service ---- */
 
-/* Long ones stand in the meta: traits.h. */
+/* Skips long tags, which are stored in the meta instead: see traits.h. */
 static int take_tags(struct consul_reader *r, json_t *list, struct register_endpoint *ret)
 {
     size_t n = json_array_size(list);
@@ -95,7 +95,7 @@ static int take_notes(struct consul_reader *r, json_t *check, const char *name, 
     return 0;
 }
 
-/* What each check says, wherever it stands; its ID may be left out. */
+/* Parses the fields common to all checks. The ID is optional. */
 static int take_names(struct consul_reader *r, json_t *check, struct endpoint_check *ret)
 {
     return consul_take_member(r, check, "ID", ENDPOINT_CHECK_ID_MAX, &ret->id) ||
@@ -105,7 +105,7 @@ static int take_names(struct consul_reader *r, json_t *check, struct endpoint_ch
            take_status(r, check, &ret->health);
 }
 
-/* One that somebody reports, or that this peer runs. */
+/* Parses a TTL check, or a check that this host runs. */
 static int take_check(struct consul_reader *r, json_t *check, struct endpoint_check *ret)
 {
     *ret = (struct endpoint_check){0};
@@ -123,7 +123,7 @@ static int take_check(struct consul_reader *r, json_t *check, struct endpoint_ch
                                                        "GRPC, Args or AliasService");
 }
 
-/* As Consul names those without an ID: one after its service, several with their numbers. */
+/* Consul's default ID: "service:ID", with a number appended if there are several checks. */
 static struct bytes check_id(struct consul_reader *r, struct bytes service, size_t i, size_t n)
 {
     const char *id =
@@ -133,7 +133,7 @@ static struct bytes check_id(struct consul_reader *r, struct bytes service, size
     return bytes_str(id);
 }
 
-/* One that says no more than its service's own check does is that, and no list. */
+/* A single unnamed TTL check is stored in the registration's own fields instead of as a list. */
 static void put_checks(struct register_endpoint *ret, const struct endpoint_check *checks, size_t n)
 {
     bool plain =
@@ -156,7 +156,7 @@ static bool says_anything(const json_t *check)
     return !json_is_object(check) || json_object_size(check) > 0;
 }
 
-/* `Check`, then those of `Checks`. 0, or 1. */
+/* Collects `Check`, then the items of `Checks`. Returns 1 on error. */
 static int list_checks(struct consul_reader *r, json_t *object, json_t ***ret, size_t *ret_n)
 {
     json_t *one = consul_value(object, "Check"), *list = consul_value(object, "Checks");
@@ -241,7 +241,7 @@ static int take_service(struct consul_reader *r, json_t *service, struct registe
     if (!ret->service.len)
         return consul_refuse(r, "a service needs a Name");
     if (!ret->name.len)
-        ret->name = ret->service; /* as Consul: one of a name at each agent */
+        ret->name = ret->service; /* as in Consul, the ID defaults to the name */
     return take_lists(r, service, ret) || take_checks(r, service, ret);
 }
 
@@ -311,7 +311,8 @@ static int take_entry_service(struct consul_reader *r, json_t *service,
     return take_lists(r, service, ret);
 }
 
-/* One that is told with its service, and not reported later. Its ID is its name, if that is all that is said. */
+/* Parses a catalog check, whose status comes with the registration and is not reported later. Its ID defaults to its
+ * name. */
 static int take_entry_check(struct consul_reader *r, json_t *check, struct bytes service,
                             struct endpoint_check *ret)
 {

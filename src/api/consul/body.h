@@ -11,32 +11,34 @@
 #include "core/wire/wire.h"
 #include "lib/base/arena.h"
 
-/* A check with a TTL makes it one that is critical when not renewed; critical at first, as Consul has it, unless its
- * Status says otherwise. Of several, those without a CheckID are "service:ID:1" and so on, by where they stand. 0; or
- * 1, and *why says what to write instead. All in `mem`. */
+/*
+ * These return 0, or 1 with an error message in *why. Results are allocated in `mem`.
+ *
+ * Parses agent/service/register. A TTL check becomes critical unless it is renewed. As in Consul, it starts critical
+ * unless it has a Status. With several checks, those without a CheckID are named by position: "service:ID:1" and so
+ * on.
+ */
 int consul_read_service(struct register_endpoint *ret, struct bytes body, struct arena *mem,
                         const char **why);
-/* Of agent/check/update: Status and Output, which is cut to what a row holds. As above. */
+/* Parses agent/check/update: Status and Output. Output is truncated to fit in a row. */
 int consul_read_report(struct report_endpoint *ret, struct bytes body, struct arena *mem,
                        const char **why);
 
-/* What catalog/register and deregister say: a service on a node, with its checks, which have no TTL; or a node
- * alone. */
+/* The body of catalog/register or deregister: a node, and optionally a service on it, whose checks have no TTL. An
+ * empty service name refers to the node itself. For deregister, only the service's name is set. */
 struct consul_entry {
     struct bytes node, address;
     const struct pair *meta; /* of the node */
     uint32_t meta_n;
-    struct register_endpoint
-        service; /* no name: the node alone. deregister: only its name, which may be empty: all of the node */
+    struct register_endpoint service;
 };
 
-/* As above. */
+/* These parse catalog/register and catalog/deregister. */
 int consul_read_entry(struct consul_entry *ret, struct bytes body, struct arena *mem,
                       const char **why);
 int consul_read_ending(struct consul_entry *ret, struct bytes body, struct arena *mem,
                        const char **why);
-/* Of agent/check/register: a check with a TTL of a service that is registered already, or without one, of the host. As
- * above. */
+/* Parses agent/check/register: a check of an already registered service or, without a ServiceID, of the host. */
 int consul_read_check(struct check_endpoint *ret, struct bytes body, struct arena *mem,
                       const char **why);
 

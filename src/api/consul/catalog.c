@@ -1,4 +1,4 @@
-/* Consul's catalog and health: what there is in the cluster. */
+/* Consul's cluster-wide reads: /v1/catalog and /v1/health. */
 #include "api/consul/consul.h"
 #include "api/consul/consul_local.h"
 #include "api/consul/consul_peers.h"
@@ -10,12 +10,13 @@
 
 #include <string.h>
 
-/* The service that the path names, and true when its answer is to be written; an unknown one has an empty list. */
+/* Looks up the service that the path names; *ret is NULL if it is unknown. Returns false if the handler must return:
+ * see exchange_blocks(). */
 static bool begin_service(struct exchange *x, const struct dir_service **ret)
 {
     struct directory *d = &x->hub->directory;
 
-    /* "consul" is all members; but somebody may have registered one of that name. */
+    /* The service "consul" consists of all members, unless a client registered that name. */
     bool members =
         bytes_equal_str(x->match.args[0], CONSUL_ITSELF) && !directory_service(d, x->match.args[0]);
 
@@ -27,7 +28,7 @@ static bool begin_service(struct exchange *x, const struct dir_service **ret)
     return true;
 }
 
-/* Its checks into a list, as far as the filter wants them. */
+/* Appends the instance's checks that match the filter. */
 static void write_checks_of(struct buf *out, struct exchange *x, const struct consul_group *g,
                             const struct filter *filter)
 {
@@ -42,7 +43,7 @@ static void write_checks_of(struct buf *out, struct exchange *x, const struct co
     }
 }
 
-/* Of a node: that it is a member, and what was registered of it. */
+/* Appends the node's membership check (serfHealth) and its registered checks. */
 static void write_node_checks(struct buf *out, const struct lookup_member *m, uint64_t index,
                               const struct filter *filter)
 {
@@ -63,7 +64,7 @@ void consul_health_entry(struct buf *out, struct exchange *x, const struct consu
     struct lookup_member m = consul_node_of(x->hub, g);
     size_t from = out->len;
 
-    /* What is found there answers, though its host's daemon is dead. */
+    /* The instance still responds although its host's daemon is dead. */
     if (m.state == MEMBER_STATE_DEAD && g->ports->health != ENDPOINT_HEALTH_CRITICAL)
         m.restarting = true;
     json_open(out, '{');
@@ -73,7 +74,8 @@ void consul_health_entry(struct buf *out, struct exchange *x, const struct consu
     consul_service(out, x->hub, g);
     json_name(out, "Checks");
     json_open(out, '[');
-    if (!consul_is_foreign(g) && !consul_cluster(g->service).len) /* nobody here watches those */
+    /* External and remote nodes are not monitored. */
+    if (!consul_is_foreign(g) && !consul_cluster(g->service).len)
         write_node_checks(out, &m, g->index, NULL);
     write_checks_of(out, x, g, NULL);
     json_close(out, ']');
@@ -81,7 +83,7 @@ void consul_health_entry(struct buf *out, struct exchange *x, const struct consu
     consul_apply_filter(out, from, from, filter);
 }
 
-/* One group of a service's endpoints into a list, as far as the filter wants it. */
+/* Appends one instance to a list, if it matches the filter. */
 typedef void group_writer(struct buf *out, struct exchange *x, const struct consul_group *g,
                           const struct filter *filter);
 
@@ -205,7 +207,7 @@ void consul_catalog_service(struct exchange *x)
     list_groups(x, write_catalog, catalog_selectors);
 }
 
-/* As the directory lists them: one behind the other, with a NUL each. */
+/* `tags` is in the directory's format: consecutive NUL-terminated strings. */
 static void write_listed(struct buf *out, struct bytes tags)
 {
     size_t from = 0;
@@ -220,7 +222,7 @@ static void write_listed(struct buf *out, struct bytes tags)
     json_close(out, ']');
 }
 
-/* Some instance of it runs where the request looks. */
+/* True if the service has an instance on a node that matches the node-meta parameters. */
 static bool is_on_wanted_node(const struct exchange *x, const struct fingerprint *p)
 {
     if (!target_has(&x->target, "node-meta"))
@@ -241,7 +243,7 @@ static void write_name(struct buf *out, struct bytes name, struct bytes listed)
     write_listed(out, listed);
 }
 
-/* A name that some instance is wanted of, with the tags of those. */
+/* Writes the service's name and the tags of its matching instances, or nothing if none matches. */
 static void write_wanted(struct exchange *x, const struct dir_service *s)
 {
     const struct filter *filter = x->work;
@@ -274,7 +276,7 @@ static void write_wanted(struct exchange *x, const struct dir_service *s)
     buf_deinit(&tags);
 }
 
-/* Somebody may have registered a service here whose name has an @. */
+/* An @ alone is not enough, because a local service's name may contain one. */
 static bool is_abroad(struct directory *d, struct bytes name)
 {
     const struct dir_service *s =
@@ -306,8 +308,8 @@ void consul_catalog_services(struct exchange *x)
         json_close(out, '}');
         return;
     }
-    bool itself =
-        false; /* all servers are such a service in Consul, unless somebody has registered one */
+    /* Consul lists its servers as the service "consul". Add it unless it is registered. */
+    bool itself = false;
 
     for (const struct dir_name *n = directory_first_name(d); n; n = directory_next_name(n)) {
         const struct fingerprint *p = n->fingerprint;
@@ -351,7 +353,7 @@ static void write_nodes(struct exchange *x, struct buf *out, const struct dir_me
     }
 }
 
-/* Members, then hosts that are none. */
+/* Lists members first, then external nodes. */
 void consul_catalog_nodes(struct exchange *x)
 {
     struct directory *d = &x->hub->directory;
@@ -367,8 +369,7 @@ void consul_catalog_nodes(struct exchange *x)
     json_close(out, ']');
 }
 
-/* The node that the path names, and true when its answer is to be written. One that nobody is called by can only be
- * waited for with all others. */
+/* Like begin_service(), for a node. A query for an unknown node blocks on the list of all nodes. */
 static bool begin_node(struct exchange *x, const struct dir_member **ret)
 {
     struct directory *d = &x->hub->directory;
@@ -382,7 +383,7 @@ static bool begin_node(struct exchange *x, const struct dir_member **ret)
     return !exchange_blocks(x, m ? &m->resource : &d->nodes);
 }
 
-/* It is on this node, which may be a host that is no member. */
+/* `m` may be an external node. */
 static bool is_on(const struct consul_group *g, const struct lookup_member *m)
 {
     if (m->foreign)
@@ -390,7 +391,7 @@ static bool is_on(const struct consul_group *g, const struct lookup_member *m)
     return ulid_equal(&g->ports->node, &m->id) && !consul_is_foreign(g);
 }
 
-/* The next instance on a node, of any service; begin with *s the first service there and *at 0. */
+/* Iterates over the instances of all services on a node. Start with the node's first service in *s, and 0 in *at. */
 static bool next_on(const struct dir_member *m, const struct dir_service **s, uint32_t *at,
                     struct consul_group *ret)
 {
@@ -417,7 +418,7 @@ void consul_health_node(struct exchange *x)
     struct buf *out = answer_json(x);
 
     json_open(out, '[');
-    if (m && !m->says.foreign) /* nobody watches the others */
+    if (m && !m->says.foreign) /* external nodes are not monitored */
         write_node_checks(out, &m->says, m->resource.index, filter);
     while (m && next_on(m, &s, &at, &g))
         write_checks_of(out, x, &g, filter);
@@ -438,7 +439,7 @@ void consul_catalog_node(struct exchange *x)
     struct buf *out = answer_json(x);
 
     if (!m) {
-        buf_str(out, "null"); /* as Consul */
+        buf_str(out, "null"); /* as in Consul */
         return;
     }
     json_open(out, '{');
@@ -460,7 +461,7 @@ void consul_catalog_node(struct exchange *x)
     json_close(out, '}');
 }
 
-/* The same as a list. */
+/* Like consul_catalog_node(), with the services as an array. */
 void consul_catalog_node_services(struct exchange *x)
 {
     const struct dir_member *m;

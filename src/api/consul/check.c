@@ -10,9 +10,9 @@ static void done(struct exchange *x, enum wire_kind kind, struct bytes payload)
     answer_text(x, "text/plain; charset=utf-8", "");
 }
 
-/* ---- how they do ---- */
+/* ---- status updates ---- */
 
-/* 0, or 1: the answer is that there is no check of the ID that the path names. */
+/* Takes the check ID from the path. If it is too long, sets a 404 response and returns 1. */
 static int find_check(struct exchange *x, struct bytes *ret)
 {
     *ret = x->match.args[0];
@@ -71,7 +71,7 @@ void consul_check_update(struct exchange *x)
     ask(x, &request);
 }
 
-/* ---- coming and going ---- */
+/* ---- registration ---- */
 
 void consul_check_register(struct exchange *x)
 {
@@ -100,7 +100,7 @@ void consul_check_deregister(struct exchange *x)
 
 /* ---- maintenance ---- */
 
-/* As Go reads it. Not 0: it is neither. */
+/* Accepts the same strings as Go's strconv.ParseBool. Returns 1 for any other. */
 static int read_truth(struct bytes text, bool *ret)
 {
     static const char *const words[] = {"0", "f", "F", "false", "FALSE", "False",

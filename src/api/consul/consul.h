@@ -29,11 +29,11 @@ void consul_agent_services(struct exchange *x);
 void consul_agent_service(struct exchange *x);
 void consul_agent_checks(struct exchange *x);
 void consul_agent_host(struct exchange *x);
-/* How the services of a name do that this peer answers for, or the one of an ID: 200, 429 for a warning, 503. */
+/* The worst health of the local instances with a name or ID, as the status: 200 passing, 429 warning, 503 critical. */
 void consul_health_by_name(struct exchange *x);
 void consul_health_by_id(struct exchange *x);
-void consul_status_leader(
-    struct exchange *x); /* there is none: this peer, which takes everything */
+/* Kith has no leader. This reports the local host, which accepts every request. */
+void consul_status_leader(struct exchange *x);
 void consul_status_peers(struct exchange *x);
 
 void consul_event_list(struct exchange *x);
@@ -77,7 +77,7 @@ void consul_service_maintenance(struct exchange *x);
 void consul_catalog_register(struct exchange *x);
 void consul_catalog_deregister(struct exchange *x);
 
-/* What there is none of here: answered with words, whatever the method. */
+/* Responds to unsupported ACL endpoints with 401 and an explanation, for any method. */
 void consul_no_acl(struct exchange *x);
 
 #endif

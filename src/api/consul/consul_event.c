@@ -9,7 +9,7 @@
 #include "lib/base/json_writer.h"
 #include "lib/os/clock.h"
 
-/* ---- what comes ---- */
+/* ---- incoming events ---- */
 
 static bool has_such_tag(const struct consul_group *g, struct bytes filter)
 {
@@ -22,7 +22,7 @@ static bool has_such_tag(const struct consul_group *g, struct bytes filter)
     return false;
 }
 
-/* This peer runs a service of such a name, with such a tag. */
+/* True if a local instance matches the event's service and tag filters. */
 static bool runs_such(struct hub *hub, const struct user_event *e)
 {
     for (const struct dir_service *s = directory_first_on(&hub->directory, &hub->self); s;
@@ -55,12 +55,13 @@ void consul_event_taken(struct hub *hub, struct bytes payload)
     struct user_event e;
     struct wire_error err;
 
-    if (user_event_decode(&e, payload, &mem, &err) == 0) /* anybody may publish anything there */
+    /* Any publisher can send arbitrary data on this topic. */
+    if (user_event_decode(&e, payload, &mem, &err) == 0)
         consul_event_seen(hub, &e);
     arena_deinit(&mem);
 }
 
-/* ---- what is asked ---- */
+/* ---- HTTP handlers ---- */
 
 static void write_event(struct buf *out, const struct user_event *e, uint64_t index)
 {
@@ -88,7 +89,7 @@ static int take_filter(struct exchange *x, const char *name, struct bytes *ret)
     return 1;
 }
 
-/* 0, or 1: the answer is an error. */
+/* Returns 0, or 1 after setting an error response. */
 static int read_event(struct exchange *x, struct user_event *e)
 {
     *e = (struct user_event){.id = identity_fresh_id(clock_wall_us() / KITH_MS),
@@ -109,11 +110,11 @@ static int read_event(struct exchange *x, struct user_event *e)
         return 1;
     if (!e->tag_filter.len || e->service_filter.len)
         return 0;
-    answer_error(x, 400, "bad_request", "tag requires service"); /* as Consul */
+    answer_error(x, 400, "bad_request", "tag requires service"); /* as in Consul */
     return 1;
 }
 
-/* The event is in the question still: what is answered is what was sent. */
+/* The response echoes the event, which is decoded from the request that went to the peer. */
 static void fired(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
     struct published sum;

@@ -8,10 +8,10 @@
 
 #define CONSUL_EVENTS "consul/event"
 
-/* A message of that topic. */
+/* Handles a message received on CONSUL_EVENTS. */
 void consul_event_taken(struct hub *hub, struct bytes payload);
 
-/* Lists it if it is meant for this peer. */
+/* Adds the event to this host's list if its filters match this host. */
 void consul_event_seen(struct hub *hub, const struct user_event *e);
 
 #endif

@@ -25,7 +25,7 @@ json_t *consul_parse(struct bytes body, const char **why)
     return json;
 }
 
-/* "ServiceID", "serviceid" and "service_id" are one. */
+/* "ServiceID", "serviceid" and "service_id" are equivalent. */
 static bool same_name(const char *key, const char *name)
 {
     for (; *key; key++) {
@@ -72,7 +72,7 @@ int consul_take_member(struct consul_reader *r, json_t *object, const char *name
     return value ? consul_take_text(r, value, max, ret) : 0;
 }
 
-/* Nanoseconds, as Go has them; what would be next to none are seconds, as Consul takes it. */
+/* Go's durations are in nanoseconds, but Consul interprets very small numbers as seconds. */
 static kith_time number_us(json_int_t number)
 {
     return number < 1000 ? number * KITH_SEC : number / 1000;

@@ -9,27 +9,27 @@
 
 #include <jansson.h>
 
-#define CONSUL_BODY_MAX 1048576u /* of JSON: as the server takes it */
+#define CONSUL_BODY_MAX 1048576u /* the same as the server's limit */
 
 struct consul_reader {
     struct arena *mem;
-    const char *why; /* what to write instead; the first thing that is wrong */
+    const char *why; /* message for the first error */
 };
 
-/* Notes why; 1. */
+/* Records the error if it is the first. Always returns 1. */
 int consul_refuse(struct consul_reader *r, const char *why);
 
-/* NULL, and *why says so. The caller's to give back. */
+/* Returns a new reference, or NULL with *why set. */
 json_t *consul_parse(struct bytes body, const char **why);
 
-/* NULL: absent, or null. */
+/* Returns a borrowed member, or NULL if it is absent or null. */
 json_t *consul_value(json_t *object, const char *name);
 
-/* Each 0 or 1. Of what is absent *ret stays as it is. */
+/* These return 0, or 1 with r->why set. An absent member leaves *ret unchanged. */
 int consul_take_text(struct consul_reader *r, json_t *value, size_t max, struct bytes *ret);
 int consul_take_member(struct consul_reader *r, json_t *object, const char *name, size_t max,
                        struct bytes *ret);
-/* "10s"; Consul's clients write numbers of nanoseconds, too, and below 1,000 of seconds. */
+/* Accepts a string such as "10s", or a number: nanoseconds, or seconds if below 1,000. */
 int consul_take_duration(struct consul_reader *r, json_t *object, const char *name,
                          uint32_t *ret_ms);
 int consul_take_unsigned(struct consul_reader *r, json_t *object, const char *name, uint64_t *ret);

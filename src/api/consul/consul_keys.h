@@ -6,20 +6,20 @@
  */
 #include "api/http/exchange.h"
 
-/* Parameters that mean something else than they do in Consul, and keys that are none. 0, or 1: the answer is an
- * error. */
+/* Rejects unsupported scope parameters, overlong keys, and requests that arrive before the key cache is ready.
+ * Returns 0, or 1 after setting an error response. */
 int consul_check_keys(struct exchange *x);
 
-/* "01234567-89ab-cdef-0123-456789abcdef". 0 or 1. */
+/* Parses "01234567-89ab-cdef-0123-456789abcdef". Returns 1 on error. */
 int consul_read_uuid(struct bytes text, struct ulid *ret);
 
-/* A key; its value as base64, null when it is not wanted or empty. */
+/* Writes a key as JSON. Value is base64, or null if it is empty or `with_value` is false. */
 void consul_key(struct buf *out, const struct key_info *k, bool value);
 
-/* Asks the peer for these. */
+/* Sends the operations to the peer. */
 void consul_keys_ask(struct exchange *x, const struct key_op *ops, uint32_t n,
                      exchange_answered *answered);
-/* Its answer, in the exchange's mem. 0, or 1: the answer is an error. */
+/* Decodes the peer's reply into the exchange's arena. Returns 0, or 1 after setting an error response. */
 int consul_keys_answer(struct exchange *x, enum wire_kind kind, struct bytes payload,
                        struct keys_changed *ret);
 

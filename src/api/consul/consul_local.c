@@ -47,9 +47,9 @@ const struct dir_service *consul_itself(struct exchange *x)
     return s;
 }
 
-/* ---- how they do ---- */
+/* ---- health of local services ---- */
 
-struct sum { /* of those that are asked for */
+struct sum { /* over the requested instances */
     uint32_t n;
     enum endpoint_health worst;
 };
@@ -72,7 +72,7 @@ static void write_one(struct exchange *x, const struct consul_group *g)
     json_close(out, '}');
 }
 
-/* Of this peer, by name or by ID. */
+/* Writes the local instances with the requested name or ID. */
 static struct sum sum_up(struct exchange *x, bool by_id)
 {
     struct directory *d = &x->hub->directory;

@@ -6,7 +6,7 @@
 
 #define CONSUL_ITSELF "consul"
 
-/* In the exchange's mem. */
+/* Builds the service "consul" in the exchange's arena. */
 const struct dir_service *consul_itself(struct exchange *x);
 
 #endif

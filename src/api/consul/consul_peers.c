@@ -49,7 +49,7 @@ static bool is_of(struct bytes name, struct bytes cluster)
            memcmp(name.data + at, cluster.data, cluster.len) == 0;
 }
 
-/* SERVICE@CLUSTER; without a service the cluster itself. */
+/* Returns SERVICE@CLUSTER. With an empty name, this is the cluster's own entry. */
 static struct bytes there(struct exchange *x, struct bytes name, struct bytes cluster)
 {
     char *text = arena_alloc(&x->mem, name.len + 1 + cluster.len);
@@ -77,8 +77,8 @@ bool consul_targets_peer(struct exchange *x, struct bytes cluster)
         i++;
     if (i == sizeof(answered) / sizeof(answered[0]) || !consul_knows_cluster(x, cluster))
         return false;
-    if (x->match.args_n &&
-        !is_of(x->match.args[0], cluster)) /* it may have waited, and come again */
+    /* A resumed blocking query has been rewritten already. */
+    if (x->match.args_n && !is_of(x->match.args[0], cluster))
         x->match.args[0] = there(x, x->match.args[0], cluster);
     return true;
 }

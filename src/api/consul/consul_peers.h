@@ -7,20 +7,20 @@
  */
 #include "api/http/exchange.h"
 
-/* Whose service it is; empty: this cluster's. */
+/* Returns the cluster of a remote service. Empty for a local service. */
 struct bytes consul_cluster(const struct dir_service *s);
-/* What it is called there, and the datacenter that it is in. */
+/* The service's name without @CLUSTER, and its datacenter. */
 struct bytes consul_own_name(const struct dir_service *s);
 struct bytes consul_datacenter(const struct hub *hub, const struct dir_service *s);
 
-/* What the request says; empty: this cluster. */
+/* Returns the cluster that ?dc or ?peer selects. Empty for the local cluster. */
 struct bytes consul_wanted_cluster(const struct exchange *x);
 bool consul_knows_cluster(struct exchange *x, struct bytes cluster);
-/* The request is about a cluster that there is, and one that can be answered for it: from now on its service is the one
- * there. */
+/* True if the cluster is known and the route supports remote clusters. Then rewrites the path's service name to
+ * SERVICE@CLUSTER. */
 bool consul_targets_peer(struct exchange *x, struct bytes cluster);
 
-/* catalog/services of another cluster. */
+/* Writes the members of catalog/services for a remote cluster. */
 void consul_peer_services(struct exchange *x, struct bytes cluster,
                           void (*write)(struct buf *out, struct bytes name, struct bytes tags));
 

@@ -8,14 +8,14 @@
 
 void consul_no_acl(struct exchange *x)
 {
-    /* As Consul without ACLs, which its clients know. */
+    /* Mimics Consul with ACLs disabled, a response that its clients recognize. */
     answer_error(x, 401, "not_allowed",
                  "ACL support disabled for this: Kith has tokens, policies, roles and login, and "
                  "`kith issuer apply` for auth methods");
 }
 
 static const struct {
-    const char *part, *why; /* the first segment behind /v1 */
+    const char *part, *why; /* `part` is the first path segment after /v1 */
 } reasons[] = {
     {"coordinate", "Kith reports round-trip times, not coordinates: GET /api/v1/members/NODE/rtt"},
     {"operator", "Kith has no leader and no Raft, so the operator endpoints do not apply"},

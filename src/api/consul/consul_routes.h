@@ -3,8 +3,6 @@
 /* The routes of Consul's API that Kith serves, and those that it rejects with an explanation. */
 #include "api/http/route.h"
 
-/* ---- the routes ---- */
-
 extern const struct route_table consul_routes;
 
 #endif

@@ -12,7 +12,7 @@ enum test { TEST_EQUAL, TEST_IN, TEST_EMPTY, TEST_MATCHES };
 
 struct filter {
     enum join join;
-    const struct filter *a, *b; /* joined */
+    const struct filter *a, *b; /* operands of `join` */
     enum test test;
     bool negated;
     enum filter_kind kind;
@@ -23,20 +23,20 @@ struct filter {
     bool *spoiled;
 };
 
-/* ---- words ---- */
+/* ---- tokens ---- */
 
 enum token_kind { TOKEN_END, TOKEN_WORD, TOKEN_QUOTED, TOKEN_SIGN, TOKEN_BAD };
 
+/* The text of a word includes its brackets. The text of a quoted string excludes the quotes. */
 struct token {
     enum token_kind kind;
-    struct bytes
-        text; /* of a word as it stands, with its brackets; of a quoted one what is inside */
+    struct bytes text;
 };
 
 struct parser {
     struct bytes text;
     size_t at;
-    struct token token; /* the next one */
+    struct token token; /* lookahead */
     const struct filter_selector *selectors;
     struct arena *mem;
     unsigned tests, depth;
@@ -56,8 +56,8 @@ static bool is_word(uint8_t c)
     return isalnum(c) || (c && strchr("_-./:*@", c)) || c >= 0x80;
 }
 
-/* The end of what begins with this quote; SIZE_MAX: it has none. A backslash keeps what is behind it, but in
- * `these`. */
+/* Returns the offset of the closing quote, or SIZE_MAX. A backslash escapes the next character, except between
+ * backticks. */
 static size_t quote_end(const struct parser *p, size_t from)
 {
     uint8_t quote = p->text.data[from];
@@ -88,7 +88,6 @@ static struct bytes part(const struct parser *p, size_t from, size_t end)
     return bytes_of(p->text.data + from, end - from);
 }
 
-/* Without the backslashes. */
 static struct bytes unescape(struct parser *p, struct bytes in)
 {
     if (!in.len || !memchr(in.data, '\\', in.len))
@@ -166,7 +165,7 @@ static bool take(struct parser *p, const char *text)
 
 /* ---- selectors ---- */
 
-/* A.B["c.d"] by its names. */
+/* Splits a selector such as A.B["c.d"] into f->names. */
 static int split(struct parser *p, struct bytes word, struct filter *f)
 {
     size_t at = 0;
@@ -245,7 +244,7 @@ static int take_value(struct parser *p, struct filter *f)
     return 0;
 }
 
-/* VALUE in SELECTOR, of which the value and `in` have been read. */
+/* Parses the rest of VALUE in SELECTOR, after `in`. */
 static int parse_in(struct parser *p, const struct token *value, struct filter *f)
 {
     struct token selector = p->token;
@@ -256,7 +255,7 @@ static int parse_in(struct parser *p, const struct token *value, struct filter *
     return select_by(p, &selector, f);
 }
 
-/* SELECTOR is empty, of which the selector and `is` have been read. */
+/* Parses the rest of SELECTOR is empty, after `is`. */
 static int parse_empty(struct parser *p, const struct token *selector, struct filter *f)
 {
     f->test = TEST_EMPTY;
@@ -266,7 +265,7 @@ static int parse_empty(struct parser *p, const struct token *selector, struct fi
     return select_by(p, selector, f);
 }
 
-/* SELECTOR matches VALUE, of which the selector and `matches` have been read. */
+/* Parses the rest of SELECTOR matches VALUE, after `matches`. */
 static int parse_matches(struct parser *p, const struct token *selector, struct filter *f)
 {
     f->test = TEST_MATCHES;
@@ -320,7 +319,7 @@ static int parse_test(struct parser *p, const struct filter **ret)
     return parse_operator(p, &first, f) || check_kind(p, f);
 }
 
-/* ---- joins ---- */
+/* ---- boolean operators ---- */
 
 static int parse_or(struct parser *p, const struct filter **ret);
 static int parse_not(struct parser *p, const struct filter **ret);
@@ -440,7 +439,7 @@ static bool is_empty(const json_t *value)
            json_string_length(value) == 0;
 }
 
-/* One that once took too long would do so again. */
+/* After one match has exceeded the step limit, skip the rest: they would exceed it too. */
 static bool is_matched(const struct filter *f, const json_t *value)
 {
     int found = *f->spoiled || !json_is_string(value)
@@ -461,7 +460,7 @@ static bool holds(const struct filter *f, const json_t *value)
     return so != f->negated;
 }
 
-/* What is not there is equal to nothing, has nothing in it, and is empty. */
+/* A missing field equals no value, contains nothing, and is empty. */
 static bool follow(const struct filter *f, const json_t *value, unsigned name)
 {
     if (name == f->names_n)

@@ -1,5 +1,6 @@
-/* Consul's catalog/register and deregister: hosts that are no members, and services on them. The peer that took one
- * answers for it, so it is gone while that peer is down: register it with two. */
+/* Consul's catalog/register and deregister: external nodes (hosts that are not members) and their services. A
+ * registration belongs to the host that received it, and disappears while that host is down. Register with two hosts
+ * for redundancy. */
 #include "api/consul/body.h"
 #include "api/consul/consul.h"
 #include "api/consul/shape.h"
@@ -18,7 +19,7 @@ static bool is_here(const struct exchange *x, struct bytes node)
     return bytes_equal_str(node, x->hub->name);
 }
 
-/* A member's services are its own peer's to tell. 0, or 1: the answer is an error. */
+/* Only a member itself may register its services. Returns 0, or 1 after setting an error response. */
 static int check_node(struct exchange *x, struct bytes node)
 {
     if (is_here(x, node) || !directory_named(&x->hub->directory, node))
@@ -28,14 +29,15 @@ static int check_node(struct exchange *x, struct bytes node)
     return 1;
 }
 
-/* "HOST/ID": IDs are one of a kind at a node. */
+/* Returns "HOST/ID", because IDs are unique only within a node. */
 static struct bytes full_name(struct exchange *x, struct bytes node, struct bytes id)
 {
     return bytes_str(
         arena_printf(&x->mem, BYTES_FMT "/" BYTES_FMT, BYTES_ARG(node), BYTES_ARG(id)));
 }
 
-/* What says where it really is, behind its own meta. 0, or 1: the answer is an error. */
+/* Appends the external node's name and address to the registration's meta, and qualifies its ID. Returns 0, or 1
+ * after setting an error response. */
 static int place(struct exchange *x, const struct consul_entry *e, struct register_endpoint *r)
 {
     struct pair *meta = arena_array(&x->mem, r->meta_n + 2, sizeof(*meta));
@@ -66,7 +68,7 @@ static struct bytes encoded(struct exchange *x, const struct register_endpoint *
     return copy;
 }
 
-/* The host itself, and what is on it, if anything is. */
+/* Registers the external node, and its service if there is one. */
 static void register_elsewhere(struct exchange *x, struct consul_entry *e)
 {
     struct register_endpoint host = {.meta = e->meta, .meta_n = e->meta_n};
@@ -104,7 +106,8 @@ void consul_catalog_register(struct exchange *x)
         register_elsewhere(x, &e);
         return;
     }
-    if (!e.service.service.len) { /* it is there: there is nothing to register */
+    /* This host is already a member, so there is nothing to register. */
+    if (!e.service.service.len) {
         done(x, (enum wire_kind)0, (struct bytes){0});
         return;
     }
@@ -112,9 +115,9 @@ void consul_catalog_register(struct exchange *x)
     exchange_ask(x, WIRE_REGISTER_ENDPOINT, question, done);
 }
 
-/* ---- ending ---- */
+/* ---- deregistration ---- */
 
-struct ending { /* registrations that are still to be ended */
+struct ending { /* stack of registrations still to be removed */
     struct bytes *names;
     size_t n;
 };
@@ -133,7 +136,7 @@ static void end_next(struct exchange *x, enum wire_kind kind, struct bytes paylo
     exchange_ask(x, WIRE_DEREGISTER_ENDPOINT, question, end_next);
 }
 
-/* Calls `found` with each endpoint of a host that is no member. */
+/* Calls `visit` for each instance on an external node. */
 static void each_of(struct exchange *x, struct bytes node,
                     void (*found)(struct exchange *x, const struct consul_group *g))
 {
@@ -150,7 +153,7 @@ static void each_of(struct exchange *x, struct bytes node,
     }
 }
 
-#define ENDING_MAX 1024u /* at once: each is a question */
+#define ENDING_MAX 1024u /* per HTTP request; each costs one request to the peer */
 
 static void gather(struct exchange *x, const struct consul_group *g)
 {
@@ -179,8 +182,8 @@ static void end_all(struct exchange *x, struct bytes node)
     if (x->answer.status)
         return;
     each_of(x, node, gather);
-    if (directory_elsewhere(&x->hub->directory,
-                            node)) /* the first to end: if it is another peer's, that says so */
+    /* The node is removed first, so that the request fails early if another host owns it. */
+    if (directory_elsewhere(&x->hub->directory, node))
         e->names[e->n++] = full_name(x, node, bytes_str(""));
     end_next(x, (enum wire_kind)0, (struct bytes){0});
 }

@@ -8,7 +8,7 @@
 
 /* ---- sessions ---- */
 
-/* serfHealth or nothing: Kith knows no other checks that a session could hang on. */
+/* Accepts serfHealth or an empty list. A Kith session cannot depend on any other check. */
 static int take_checks(struct consul_reader *r, json_t *session, const char *name,
                        struct session_row *ret)
 {

@@ -9,14 +9,16 @@
 #include "core/wire/wire.h"
 #include "lib/base/arena.h"
 
-#define CONSUL_LOCK_DELAY_MS 15000u /* as Consul */
+#define CONSUL_LOCK_DELAY_MS 15000u /* Consul's default */
 
-/* `node`: the name of this host. An empty body is a session with nothing said. 0; or 1, and *why says what to write
- * instead. All in `mem`. */
+/*
+ * Both return 0, or 1 with an error message in *why. Results are allocated in `mem`.
+ *
+ * `node` is the name of this host. An empty body gives a session with the defaults.
+ */
 int consul_read_session(struct session_row *ret, struct bytes body, struct bytes node,
                         struct arena *mem, const char **why);
 
-/* As above. */
 int consul_read_txn(struct change_keys *ret, struct bytes body, struct arena *mem,
                     const char **why);
 

@@ -1,4 +1,5 @@
-/* Consul's key-value store: /v1/kv/KEY. Reads are answered from the key cache, changes go to the peer. */
+/* Consul's key-value store: /v1/kv/KEY. Ordinary reads are served from the key cache. Writes, consistent reads and
+ * reads of remote clusters go to the peer. */
 #include "api/consul/consul.h"
 #include "api/consul/consul_keys.h"
 #include "api/consul/consul_peers.h"
@@ -10,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* ---- shown ---- */
+/* ---- reads from the key cache ---- */
 
 void consul_key(struct buf *out, const struct key_info *k, bool value)
 {
@@ -26,7 +27,7 @@ void consul_key(struct buf *out, const struct key_info *k, bool value)
     json_close(out, '}');
 }
 
-/* The answer is that there is nothing; it can be waited for. */
+/* The 404 carries an index, so that the client can block until the key exists. */
 static void not_there(struct exchange *x, const struct resource *about)
 {
     answer_error(x, 404, "not_found", "there is no such key");
@@ -62,7 +63,7 @@ static void get_one(struct exchange *x)
     }
 }
 
-/* The first from `k` on that he has this right on. */
+/* Returns the first key, starting at `k`, for which the client has the permission. */
 static const struct key_info *shown_from(struct exchange *x, const struct key_info *k,
                                          enum access_right right)
 {
@@ -121,7 +122,7 @@ static void get_names(struct exchange *x)
     json_close(out, ']');
 }
 
-/* ---- asked of the proposer ---- */
+/* ---- reads through the peer ---- */
 
 static int compare_keys(const void *a, const void *b)
 {
@@ -157,7 +158,7 @@ static void got(struct exchange *x, enum wire_kind kind, struct bytes payload)
 
     if (consul_keys_answer(x, kind, payload, &answer))
         return;
-    if (answer.errors_n) { /* there are more than an answer holds */
+    if (answer.errors_n) { /* more keys than fit in one reply */
         answer_error(x, 500, "too_many", BYTES_FMT, BYTES_ARG(answer.errors[0].text));
         return;
     }
@@ -176,8 +177,8 @@ static void got(struct exchange *x, enum wire_kind kind, struct bytes payload)
     write_read(x, keys, answer.results_n);
 }
 
-/* As a majority of the members has it. The index is of what was here when they were asked: what is here later has
- * another, so a client that waits with it misses nothing. */
+/* Quorum read. The response has the key cache's index from before the read. Any later change gets another index, so
+ * a client that blocks on it misses nothing. */
 static void get_consistent(struct exchange *x)
 {
     struct key_cache *s = &x->hub->key_cache;
@@ -197,7 +198,7 @@ static void get_consistent(struct exchange *x)
         consul_keys_ask(x, &op, 1, got);
 }
 
-/* Of another cluster, as it is there now: it is not waited for. */
+/* Reads the current value from a remote cluster. Blocking queries are not supported. */
 static void get_abroad(struct exchange *x, struct bytes cluster, bool many)
 {
     struct read_abroad request = {.name = cluster, .key = x->match.args[0], .tree = many};
@@ -251,7 +252,7 @@ static void changed(struct exchange *x, enum wire_kind kind, struct bytes payloa
     exchange_catch_up(x, answer.told);
 }
 
-/* 0, or 1: the answer is an error. */
+/* Returns 0, or 1 after setting an error response. */
 static int read_session(struct exchange *x, const char *name, struct ulid *ret)
 {
     if (consul_read_uuid(target_get(&x->target, name), ret) == 0)
@@ -295,7 +296,7 @@ static int read_put(struct exchange *x, struct key_op *op)
     return bad;
 }
 
-/* Keys of another cluster are changed there. True: it is one, and the answer says so. */
+/* A remote cluster's keys cannot be changed from here. Returns true after setting an error response. */
 static bool is_abroad(struct exchange *x)
 {
     struct bytes cluster = consul_wanted_cluster(x);

@@ -1,4 +1,4 @@
-/* Consul's agent: what makes hosts members, and what makes them none. */
+/* Consul's agent/join, leave and force-leave. */
 #include "api/consul/consul.h"
 
 #define JOIN_WAIT_US (5 * KITH_SEC)
@@ -11,7 +11,7 @@ static void done(struct exchange *x, enum wire_kind kind, struct bytes payload)
 }
 
 struct joining {
-    uint32_t alive; /* members, before the request */
+    uint32_t alive; /* live members before the request */
     kith_time until_us;
 };
 
@@ -92,8 +92,7 @@ void consul_agent_leave(struct exchange *x)
     exchange_ask(x, WIRE_LEAVE, question, done);
 }
 
-/* A member that is dead is forgotten: where Consul takes it for one that left, it has to come back as a new one
- * here. */
+/* Forgets a dead member. Consul would only mark it as left; here it must rejoin as a new member. */
 void consul_agent_force_leave(struct exchange *x)
 {
     struct forget request = {.node = x->match.args[0]};

@@ -1,4 +1,4 @@
-/* Consul's agent/monitor: what happens, a line each, for as long as the client listens. `kith events` has the same. */
+/* Consul's agent/monitor: streams the events of `kith events`, one per line, until the client disconnects. */
 #include "api/consul/consul.h"
 #include "api/http/http_stream.h"
 #include "lib/base/json_writer.h"
@@ -21,7 +21,7 @@ static void write_line(struct buf *out, const json_t *event)
         buf_printf(out, " " BYTES_FMT, BYTES_ARG(member(event, "text")));
 }
 
-/* As Consul's own logs in JSON have it. */
+/* Uses the format of Consul's JSON logs. */
 static void write_object(struct buf *out, const json_t *event)
 {
     struct buf text = {0}, object = {0};

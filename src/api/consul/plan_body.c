@@ -10,7 +10,7 @@ static bool is_given(const json_t *value)
            !(json_is_array(value) && json_array_size(value) == 0);
 }
 
-/* ---- what it runs ---- */
+/* ---- kind and target ---- */
 
 static int take_target(struct consul_reader *r, json_t *check, struct check_plan *plan)
 {
@@ -65,7 +65,7 @@ static int take_argv(struct consul_reader *r, json_t *list, struct check_plan *p
     return 0;
 }
 
-/* "Script" is a line for a shell. */
+/* "Script" is a shell command line. */
 static int take_script(struct consul_reader *r, json_t *check, struct check_plan *plan)
 {
     json_t *args = consul_value(check, "Args"), *script = consul_value(check, "Script");
@@ -89,14 +89,14 @@ static int take_script(struct consul_reader *r, json_t *check, struct check_plan
     return consul_take_text(r, script, CHECK_PLAN_ARGV_MAX, &line[2]);
 }
 
-/* ---- what goes with it ---- */
+/* ---- options ---- */
 
 static bool has_line_end(struct bytes text)
 {
     return text.len && (memchr(text.data, '\n', text.len) || memchr(text.data, '\r', text.len));
 }
 
-/* One for each value: {"Accept": ["a", "b"]}. */
+/* Adds one header per value: {"Accept": ["a", "b"]}. */
 static int take_headers(struct consul_reader *r, json_t *object, struct check_plan *plan)
 {
     struct pair *headers = arena_array(r->mem, CHECK_PLAN_HEADERS_MAX_ITEMS, sizeof(*headers));
@@ -164,7 +164,7 @@ static int take_request(struct consul_reader *r, json_t *check, struct check_pla
     return 0;
 }
 
-/* It stands in a URL later. */
+/* The name is later inserted into a URL, so its characters are restricted. */
 static int take_server_name(struct consul_reader *r, json_t *check, struct check_plan *plan)
 {
     if (consul_take_member(r, check, "TLSServerName", CHECK_PLAN_SERVER_NAME_MAX,

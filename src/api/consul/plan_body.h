@@ -7,7 +7,8 @@
 #include "api/consul/consul_json.h"
 #include "core/wire/wire.h"
 
-/* In the reader's mem; *ret stays NULL when there is nothing to run: it is a check with a TTL, or none. 0 or 1. */
+/* Allocates the plan in the reader's arena. *ret is NULL if there is nothing to run, as for a TTL check. Returns 0,
+ * or 1 with r->why set. */
 int consul_take_plan(struct consul_reader *r, json_t *check, const struct check_plan **ret);
 
 #endif

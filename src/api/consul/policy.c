@@ -4,17 +4,17 @@
 #include <jansson.h>
 #include <string.h>
 
-#define DEPTH_MAX 8 /* a policy needs six, as JSON with lists */
+#define DEPTH_MAX 8 /* a policy needs six levels when written as JSON with lists */
 
 struct reader {
     const char *at, *end;
     unsigned line;
-    const char *why; /* the first thing that is wrong */
+    const char *why; /* the first error */
     struct role_row *role;
     struct arena *mem;
 };
 
-/* ---- HCL, into what the same policy is in JSON ---- */
+/* ---- HCL to the equivalent JSON ---- */
 
 static json_t *refuse(struct reader *r, const char *what)
 {
@@ -34,7 +34,7 @@ static void skip_to(struct reader *r, const char *end)
         r->line += *r->at == '\n';
 }
 
-/* The next character that counts; 0: there is none. */
+/* Skips whitespace and comments. Returns the next character, or 0 at the end. */
 static char peek(struct reader *r)
 {
     while (r->at < r->end) {
@@ -64,7 +64,7 @@ static bool take(struct reader *r, char c)
     return there;
 }
 
-/* A name, or a text in quotes, whose escapes are JSON's. */
+/* Reads an identifier, or a quoted string with JSON escapes. */
 static json_t *read_word(struct reader *r)
 {
     bool quoted = take(r, '"');
@@ -118,7 +118,7 @@ static json_t *read_item(struct reader *r, unsigned depth) /* NOLINT(misc-no-rec
     return item;
 }
 
-/* As a list, since names come more than once. */
+/* Returns an array instead of an object, because names may repeat. */
 static json_t *read_body(struct reader *r, char end,
                          unsigned depth) /* NOLINT(misc-no-recursion): bounded */
 {
@@ -135,7 +135,7 @@ static json_t *read_body(struct reader *r, char end,
 
 struct resource {
     const char *name;
-    enum object_kind kind; /* any: Kith has no such thing */
+    enum object_kind kind; /* OBJECT_KIND_ANY: Kith has no equivalent */
     bool labels;
     enum access_right read, write;
 };
@@ -154,12 +154,12 @@ static const struct resource resources[] = {
     RESOURCE("mesh", ANY, false, SEE, SEE),         RESOURCE("peering", ANY, false, SEE, SEE),
 };
 
-/* What the rules that are being read are about. */
+/* The resource and label whose rules are being read. */
 struct scope {
     struct reader *reader;
     const struct resource *resource;
     struct access_object on;
-    unsigned said; /* policies of the present label */
+    unsigned said; /* for the current label */
 };
 
 typedef void member_reader(struct scope *s, const char *name, json_t *value);
@@ -170,7 +170,7 @@ static void complain(struct scope *s, const char *what, const char *name)
         s->reader->why = arena_printf(s->reader->mem, "%.80s: %s", name, what);
 }
 
-/* Of an object, or of each object of a list. */
+/* Calls `read` for each member of an object, or of each object in a list. */
 static void each_member(struct scope *s, const char *of, json_t *value,
                         member_reader *read, /* NOLINT(misc-no-recursion): bounded */
                         unsigned depth)

@@ -10,7 +10,7 @@
  */
 #include "core/wire/gen/access.h"
 
-/* Fills in the rules of *ret, in mem. NULL, or what is wrong (in mem). */
+/* Fills in the rules of *ret, allocated in `mem`. Returns NULL, or an error message. */
 const char *policy_read(struct role_row *ret, struct bytes text, struct arena *mem);
 
 #endif

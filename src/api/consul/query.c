@@ -1,4 +1,4 @@
-/* Consul's prepared queries: /v1/query. The peer has them, and is asked; what they find is read from the directory. */
+/* Consul's prepared queries: /v1/query. Definitions come from the peer, and are executed against the directory. */
 #include "api/query/query.h"
 #include "api/consul/consul.h"
 #include "api/consul/consul_keys.h"
@@ -10,7 +10,7 @@
 
 #include <stdlib.h>
 
-/* ---- shown ---- */
+/* ---- JSON output ---- */
 
 static void write_ttl(struct buf *out, const struct prepared_query *q)
 {
@@ -72,9 +72,9 @@ static void write_query(struct buf *out, const struct prepared_query *q)
     json_close(out, '}');
 }
 
-/* ---- asking the peer ---- */
+/* ---- reads ---- */
 
-/* 0, or 1: the answer is an error. */
+/* Returns 0, or 1 after setting an error response. */
 static int read_list(struct exchange *x, enum wire_kind kind, struct bytes payload,
                      struct query_list *ret)
 {
@@ -118,7 +118,7 @@ void consul_query_list(struct exchange *x)
         ask(x, &(struct get_queries){0}, list);
 }
 
-/* 0, or 1: the answer is an error. */
+/* Returns 0, or 1 after setting an error response. */
 static int read_id(struct exchange *x, struct ulid *ret)
 {
     if (consul_check_place(x))
@@ -202,14 +202,15 @@ void consul_query_delete(struct exchange *x)
 
 /* ---- executing ---- */
 
-/* Clients look for an index also where nothing is found; nobody can wait with it. */
+/* Clients expect an index header even if nothing is found. It cannot be used for blocking. */
 static void add_index(struct exchange *x)
 {
     x->answer.about = &x->hub->directory.nodes;
     x->answer.fleeting = true;
 }
 
-/* By ID or name, as it is for that name. 0, or 1: the answer is an error. */
+/* Decodes the query and, if it is a template, expands it for the requested name. Returns 0, or 1 after setting an
+ * error response. */
 static int read_wanted(struct exchange *x, enum wire_kind kind, struct bytes payload,
                        struct prepared_query *ret)
 {
@@ -251,7 +252,7 @@ static void shuffle(struct consul_group *groups, uint32_t n)
     }
 }
 
-/* What it finds of one service; in the exchange's mem. */
+/* Collects the service's instances that match the query, in the exchange's arena. Returns their count. */
 static uint32_t find(struct exchange *x, const struct prepared_query *q, struct bytes service,
                      struct consul_group **ret)
 {
@@ -311,7 +312,8 @@ static void execute(struct exchange *x, enum wire_kind kind, struct bytes payloa
 
 void consul_query_execute(struct exchange *x)
 {
-    x->unsifted = true; /* as in Consul: whoever may see the service may find it so */
+    /* As in Consul, executing a query needs only permission to see the service. */
+    x->unsifted = true;
     ask_wanted(x, execute);
 }
 

@@ -59,7 +59,8 @@ static int take_pairs(struct consul_reader *r, json_t *object, const char *name,
     return 0;
 }
 
-/* {"Targets": [{"Service": "other"}]}: Kith's own, beside Consul's other datacentres. */
+/* {"Targets": [{"Service": "other"}]} is a Kith extension: it fails over to other services, whereas Consul fails
+ * over to other datacenters. */
 static int take_targets(struct consul_reader *r, json_t *failover, struct prepared_query *ret)
 {
     json_t *list = consul_value(failover, "Targets");

@@ -8,7 +8,7 @@
 #include "core/wire/wire.h"
 #include "lib/base/arena.h"
 
-/* 0; or 1, and *why says what to write instead. All in `mem`. */
+/* Returns 0, or 1 with an error message in *why. The result is allocated in `mem`. */
 int consul_read_query(struct prepared_query *ret, struct bytes body, struct arena *mem,
                       const char **why);
 

@@ -1,4 +1,4 @@
-/* Consul's agent and status: this peer, and whom it knows. */
+/* Consul's agent and status endpoints that describe this host and the member list. */
 #include "api/consul/consul.h"
 #include "api/consul/shape.h"
 #include "api/consul/wanted.h"
@@ -27,7 +27,7 @@ static int serf_status(const struct lookup_member *m)
     }
 }
 
-/* The port that this peer's own HTTP listens on stands for everybody's. */
+/* This host's HTTP port, which is reported for all members. */
 static uint64_t port_of(const struct hub *hub)
 {
     const char *colon = strrchr(hub->address, ':');
@@ -55,7 +55,7 @@ static void write_tag(struct buf *out, const struct lookup_member *m, const char
         json_text_of(out, name, value);
 }
 
-/* Its own, and those by which Consul's `members` says what a member is: all are servers. */
+/* Writes the member's tags, plus those that `consul members` displays. Every member is shown as a server. */
 static void write_tags(struct buf *out, const struct hub *hub, const struct lookup_member *m)
 {
     json_name(out, "Tags");
@@ -76,7 +76,7 @@ static void write_tags(struct buf *out, const struct hub *hub, const struct look
 
 static void write_member(struct buf *out, const struct hub *hub, const struct lookup_member *m)
 {
-    static const struct { /* the versions of the gossip protocol that Consul's members speak */
+    static const struct { /* Consul's gossip protocol versions */
         const char *name;
         uint64_t is;
     } protocol[] = {{"ProtocolMin", 1}, {"ProtocolMax", 5}, {"ProtocolCur", 2},
@@ -110,7 +110,7 @@ void consul_agent_members(struct exchange *x)
     json_close(out, ']');
 }
 
-/* ---- this peer ---- */
+/* ---- this host ---- */
 
 static void write_config(struct buf *out, const struct hub *hub)
 {
@@ -131,7 +131,7 @@ static void write_count(struct buf *out, struct exchange *x, const char *name, u
     json_string_of(out, name, arena_printf(&x->mem, "%u", count));
 }
 
-/* What `consul info` prints: all of it text. */
+/* The data for `consul info`. All values are strings. */
 static void write_stats(struct buf *out, struct exchange *x)
 {
     const struct directory *d = &x->hub->directory;

@@ -7,7 +7,7 @@
 #include "lib/base/hlc.h"
 #include "lib/base/json_writer.h"
 
-/* ---- shown ---- */
+/* ---- reads ---- */
 
 static void write_session(struct buf *out, struct exchange *x, const struct told_session *t)
 {
@@ -21,7 +21,7 @@ static void write_session(struct buf *out, struct exchange *x, const struct told
     consul_node_id(out, "ID", &t->id);
     json_text_of(out, "Name", t->session.name);
     json_text_of(out, "Node", m ? m->says.name : (struct bytes){0});
-    /* Nanoseconds, as Consul shows this one. */
+    /* Consul reports this field in nanoseconds. */
     json_unsigned_of(out, "LockDelay", (uint64_t)t->session.delay_ms * 1000000u);
     json_string_of(out, "Behavior", t->session.deletes ? "delete" : "release");
     if (t->session.ttl_ms)
@@ -76,7 +76,7 @@ void consul_session_node(struct exchange *x)
 {
     struct key_cache *s = &x->hub->key_cache;
     const struct dir_member *m = directory_named(&x->hub->directory, x->match.args[0]);
-    struct bytes node = m ? ulid_bytes(&m->says.id) : bytes_str("-"); /* of one that is not known */
+    struct bytes node = m ? ulid_bytes(&m->says.id) : bytes_str("-"); /* "-": unknown node */
 
     if (consul_check_keys(x) ||
         exchange_blocks(x, key_cache_view_resource(s, KEY_CACHE_NODE, node, (struct bytes){0})))
@@ -94,7 +94,7 @@ void consul_session_node(struct exchange *x)
 
 /* ---- changes ---- */
 
-/* 0, or 1: the answer is an error. */
+/* Returns 0, or 1 after setting an error response. */
 static int read_told(struct exchange *x, enum wire_kind kind, struct bytes payload,
                      struct session_told *ret)
 {
@@ -159,7 +159,7 @@ static int read_id(struct exchange *x, struct ulid *ret)
     return 1;
 }
 
-/* As Consul, one that has ended is ended. */
+/* As in Consul, destroying a session that does not exist succeeds. */
 static void end_failed(struct exchange *x)
 {
     buf_str(answer_json(x), "true");

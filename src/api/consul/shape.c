@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* ---- which ---- */
+/* ---- iteration ---- */
 
 static bool next_group(const struct dir_service *s, uint32_t *at, struct consul_group *ret)
 {
@@ -27,7 +27,7 @@ static bool next_group(const struct dir_service *s, uint32_t *at, struct consul_
     return true;
 }
 
-/* As in Consul, an instance is for those who may see its host, too. */
+/* As in Consul, an instance is visible only to clients that may also see its node. */
 static bool is_shown(const struct consul_group *g)
 {
     struct directory *d = g->service->directory;
@@ -63,14 +63,14 @@ uint32_t consul_tags_n(const struct consul_group *g)
     return g->ports->own_tags ? g->ports->tags_n : g->service->says.tags_n;
 }
 
-/* ---- what they are called ---- */
+/* ---- attributes ---- */
 
 struct bytes consul_id(const struct consul_group *g, struct ulid_text *mem)
 {
     struct bytes name = g->ports->registration;
     size_t host = consul_is_foreign(g) ? consul_meta_of(g, CONSUL_META_HOST).len + 1 : 0;
 
-    if (name.len) /* of a foreign one HOST/ID */
+    if (name.len) /* on an external node the name is HOST/ID */
         return host < name.len ? bytes_of(name.data + host, name.len - host) : name;
     *mem = ulid_text(&g->ports->instance);
     return bytes_str(mem->s);
@@ -120,7 +120,7 @@ struct lookup_member consul_node_of(const struct hub *hub, const struct consul_g
     const struct dir_member *there =
         host.len ? directory_elsewhere((struct directory *)(uintptr_t)&hub->directory, host) : NULL;
 
-    if (host.len) /* each service says where it is, whatever others there say */
+    if (host.len) /* use this registration's node address, even if others on the node differ */
         return (struct lookup_member){.id = fingerprint_host(host),
                                       .tags = there ? there->says.tags : NULL,
                                       .tags_n = there ? there->says.tags_n : 0,
@@ -136,7 +136,7 @@ struct lookup_member consul_node_of(const struct hub *hub, const struct consul_g
                                   .state = MEMBER_STATE_UNKNOWN};
 }
 
-/* ---- parts ---- */
+/* ---- JSON members ---- */
 
 void consul_node_id(struct buf *out, const char *name, const struct ulid *id)
 {
@@ -161,7 +161,7 @@ void consul_tags(struct buf *out, const char *name, const struct consul_group *g
     json_close(out, ']');
 }
 
-/* What stands for something that clients see elsewhere. */
+/* Reserved meta keys hold attributes that clients see in other fields. */
 static bool is_inside(struct bytes key)
 {
     return bytes_starts(key, bytes_str("kith-"));
@@ -259,10 +259,10 @@ void consul_service(struct buf *out, const struct hub *hub, const struct consul_
     json_close(out, '}');
 }
 
-struct check { /* what a check object says */
+struct check { /* fields of a check's JSON object */
     struct bytes node, id, name, notes, output, service_id, service;
     const char *status, *type;
-    const struct consul_group *group; /* NULL: of a node */
+    const struct consul_group *group; /* NULL for a node check */
     uint64_t index;
 };
 

@@ -11,62 +11,63 @@
 
 struct filter;
 
-struct consul_group { /* an instance by all its ports */
+struct consul_group { /* one instance, as the group of its endpoints */
     const struct dir_service *service;
-    const struct lookup_endpoint *ports; /* at least one; what is said of all is in the first */
+    const struct lookup_endpoint *ports; /* at least one; the first has the instance's attributes */
     uint32_t ports_n;
-    uint64_t index; /* that it is shown with: no later than the answer's own */
+    uint64_t index; /* index to report; never above the response's index */
 };
 
-/* The next instance of a service; begin with *at 0. */
+/* Iterates over the instances of a service that the client may see. Start with *at = 0. */
 bool consul_next(const struct dir_service *s, uint32_t *at, struct consul_group *ret);
-/* In an answer about this. A service's index may be later than that of a node it is on: something of it changed
- * elsewhere. */
+/* Caps the instance's index at that of the response's resource. A service's index can exceed a node's if the service
+ * changed on another node. */
 void consul_show_by(struct consul_group *g, const struct resource *about);
 
 struct bytes consul_id(const struct consul_group *g, struct ulid_text *mem);
-/* All of its checks: of an instance that Kith started, and of a registration with one plain check, one; perhaps none.
- * In `mem`, or borrowed. */
+/* Returns the number of the instance's checks. For a checked instance without a check list (started by Kith, or
+ * registered with one plain check), one check is synthesized in `mem`. Otherwise *ret is borrowed. */
 uint32_t consul_checks(const struct consul_group *g, const struct endpoint_check **ret,
                        struct arena *mem);
 
-/* In the meta of a registration that stands for a host that is no member: its name, and where it is. */
+/* Meta keys with the name and address of an external node, which is a host that is not a member. */
 #define CONSUL_META_HOST    LOOKUP_META_HOST
 #define CONSUL_META_ADDRESS LOOKUP_META_ADDRESS
 
-/* One of its own meta; empty: it has none of that name. */
+/* Returns a value of the instance's own meta. Empty if the key is absent. */
 struct bytes consul_meta_of(const struct consul_group *g, const char *name);
 bool consul_is_foreign(const struct consul_group *g);
 
-/* Members of an object that is open. */
+/* These writers append a member to an open JSON object. */
 void consul_node_id(struct buf *out, const char *name, const struct ulid *id);
 uint32_t consul_tags_n(const struct consul_group *g);
 struct bytes consul_tag(const struct consul_group *g, uint32_t i);
 void consul_tags(struct buf *out, const char *name, const struct consul_group *g);
 void consul_meta(struct buf *out, const char *name, const struct consul_group *g);
 void consul_indexes(struct buf *out, uint64_t index);
-/* "15s", "1500ms": as Go writes what it reads. */
+/* Writes a duration in Go's syntax: "15s", "1500ms". */
 void consul_span(struct buf *out, const char *name, uint32_t ms);
 void consul_node_addresses(struct buf *out, struct bytes host);
 
-/* Whole objects. */
+/* These write complete JSON objects. */
 void consul_node_in(struct buf *out, struct bytes datacenter, const struct lookup_member *m,
                     uint64_t index);
 void consul_node(struct buf *out, const struct hub *hub, const struct lookup_member *m,
                  uint64_t index);
 void consul_service(struct buf *out, const struct hub *hub, const struct consul_group *g);
 void consul_node_check(struct buf *out, const struct lookup_member *m, uint64_t index);
-/* One that somebody registered of the node itself. */
+/* Writes a check that a client registered for the node itself. */
 void consul_host_check(struct buf *out, const struct lookup_member *m,
                        const struct endpoint_check *check, uint64_t index);
-/* An instance as health/service has it: with its node and all checks; nothing when the filter, which may be NULL, does
- * not want it. */
+/* Writes an entry of health/service: the instance, its node and all checks. Writes nothing if the optional filter
+ * rejects it. */
 void consul_health_entry(struct buf *out, struct exchange *x, const struct consul_group *g,
                          const struct filter *filter);
 void consul_service_check(struct buf *out, const struct consul_group *g,
                           const struct endpoint_check *check, struct arena *mem);
 
-/* The node of an instance: a member, of one that is not known only its name; or a host that is none, without an id. */
+/* Returns the instance's node. For an external node or an unknown member, the result is synthesized from the
+ * endpoint. */
 struct lookup_member consul_node_of(const struct hub *hub, const struct consul_group *g);
 
 #endif

@@ -1,4 +1,4 @@
-/* Consul's health/state: all checks of the cluster, or those that are as is asked. */
+/* Consul's health/state: all checks of the cluster, or those in the requested state. */
 #include "api/consul/consul.h"
 #include "api/consul/consul_peers.h"
 #include "api/consul/shape.h"
@@ -10,7 +10,7 @@
 
 static const struct {
     const char *name;
-    enum endpoint_health health; /* of all but the first */
+    enum endpoint_health health; /* unused for "any" */
 } states[STATES] = {
     {"any", ENDPOINT_HEALTH_PASSING},
     {"passing", ENDPOINT_HEALTH_PASSING},
@@ -18,13 +18,13 @@ static const struct {
     {"critical", ENDPOINT_HEALTH_CRITICAL},
 };
 
-/* `state` NULL: any. */
+/* A NULL `state` matches any health. */
 static bool is_of(const enum endpoint_health *state, enum endpoint_health is)
 {
     return !state || *state == is;
 }
 
-struct list { /* while it is written */
+struct list { /* state between the slices of a response */
     const enum endpoint_health *state;
     const struct filter *filter;
 };

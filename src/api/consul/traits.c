@@ -7,15 +7,15 @@
 #include <string.h>
 
 #define OVERRIDE     "kith-tag-override"
-#define TAGGED       "kith-address-" /* and its name */
+#define TAGGED       "kith-address-" /* followed by the address's tag */
 #define TAGGED_MAX   8u
 #define TAG_LONGEST  PAIR_VALUE_MAX
 #define WEIGHT_MAX   65535u /* as in SRV records */
-#define WEIGHT_WARNS 1u     /* where nothing is said */
+#define WEIGHT_WARNS 1u
 
-/* ---- taken ---- */
+/* ---- parsing ---- */
 
-struct traits { /* while they are read */
+struct traits { /* the meta being built */
     struct pair *meta;
     uint32_t n;
 };
@@ -122,7 +122,7 @@ int consul_take_traits(struct consul_reader *r, json_t *service, struct register
                : 0;
 }
 
-/* ---- shown ---- */
+/* ---- output ---- */
 
 void consul_weights(struct buf *out, const char *name, const struct consul_group *g)
 {

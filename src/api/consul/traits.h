@@ -8,10 +8,10 @@
 #include "api/consul/consul_json.h"
 #include "api/consul/shape.h"
 
-/* Behind the meta that is there. 0 or 1. */
+/* Appends the attributes to ret->meta. Returns 0, or 1 with r->why set. */
 int consul_take_traits(struct consul_reader *r, json_t *service, struct register_endpoint *ret);
 
-/* Members of an object that is open, as a service (prefix "") and the catalog ("Service") have them. */
+/* These append members to an open JSON object. `prefix` is "" in a service, and "Service" in a catalog entry. */
 void consul_weights(struct buf *out, const char *name, const struct consul_group *g);
 void consul_traits(struct buf *out, const char *prefix, const struct consul_group *g);
 

@@ -1,4 +1,4 @@
-/* Consul's transactions on keys: PUT /v1/txn. All of it is done, or none. */
+/* Consul's atomic transactions on keys: PUT /v1/txn. */
 #include "api/consul/consul.h"
 #include "api/consul/consul_keys.h"
 #include "api/consul/keys_body.h"
@@ -8,7 +8,7 @@ static void write_errors(struct buf *out, const struct keys_changed *answer)
 {
     json_name(out, "Errors");
     if (!answer->errors_n) {
-        buf_str(out, "null"); /* as Consul */
+        buf_str(out, "null"); /* as in Consul */
         return;
     }
     json_open(out, '[');

@@ -11,7 +11,7 @@ static int refuse(struct exchange *x, const char *text)
     return 1;
 }
 
-/* The namespace and partition that there are everywhere. */
+/* Only the default namespace and partition exist. */
 static bool is_default(struct bytes place)
 {
     return !place.len || bytes_equal_str(place, "default");
@@ -164,7 +164,7 @@ static int compare_near(const void *a, const void *b)
 
     if (i != k)
         return i < k ? -1 : 1;
-    return x->ports < y->ports ? -1 : x->ports > y->ports; /* as they stood before */
+    return x->ports < y->ports ? -1 : x->ports > y->ports; /* keep the sort stable */
 }
 
 void consul_sort_near(struct consul_group *groups, uint32_t n)

@@ -16,24 +16,25 @@
 #define ANSWER_CACHE_WAYS      2u
 #define ANSWER_CACHE_BYTES_MAX ((size_t)64 << 20)
 #define ANSWER_CACHE_PART_US                                                                       \
-    KITH_SEC /* answers that are a part of all there is make place for another part */
+    KITH_SEC /* Partial answers expire, so that another subset of the endpoints gets served. */
 
 struct answer_cache;
 
 struct cached {
     struct answers *answers;
-    uint8_t domain, domain_at; /* as struct query_name has them */
+    uint8_t domain, domain_at; /* as in struct query_name */
 };
 
-struct answer_cache *
-answer_cache_new(uint64_t seed); /* which names share a place is nobody's to choose */
-void answer_cache_free(struct answer_cache *c); /* may be given NULL */
+/* A secret seed prevents chosen collisions. */
+struct answer_cache *answer_cache_new(uint64_t seed);
+void answer_cache_free(struct answer_cache *c); /* accepts NULL */
 
-/* What still holds for the question's name and type, or NULL. Borrowed until the next call of these. */
+/* Returns the valid entry for the question's name and type, or NULL. The result is borrowed until the next find or
+ * put. */
 struct cached *answer_cache_find(struct answer_cache *c, const struct question *q,
                                  const struct lookup_map *map, kith_time now_us);
 
-/* Takes the answers over; as above. `answer->word` is of this map. */
+/* Takes ownership of answer->answers, and returns the new entry. answer->word must point into `map`. */
 struct cached *answer_cache_put(struct answer_cache *c, const struct question *q,
                                 const struct lookup_map *map, const struct zone_answer *answer,
                                 const struct query_name *asked, kith_time now_us);

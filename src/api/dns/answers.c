@@ -14,7 +14,7 @@
 #define CLASS_IN    1
 #define FIXED       12 /* bytes of a record before its data */
 #define SRV_TARGET  (FIXED + 6)
-#define POINTER_MAX 0x3fff /* of an offset that a pointer can hold */
+#define POINTER_MAX 0x3fff /* largest offset that a compression pointer can hold */
 #define OPT_BYTES   11
 #define EDNS_DO     0x80
 #define EDE_BYTES   6
@@ -35,7 +35,7 @@ static inline void put32(uint8_t *p, uint32_t value)
     put16(p + 2, value & 0xffff);
 }
 
-/* ---- making them ---- */
+/* ---- building records ---- */
 
 struct answers_draft {
     struct buf bytes;
@@ -43,9 +43,9 @@ struct answers_draft {
     struct answer_address *addresses;
     uint32_t records_n, addresses_n, records_cap, addresses_cap;
     uint32_t ttl_s;
-    uint32_t whole;    /* bytes that a message with all of it would have */
-    uint32_t *seen;    /* by hash: 1 and where the record of an address begins */
-    uint32_t *seen_no; /* and which it is */
+    uint32_t whole;    /* size of all records in a message */
+    uint32_t *seen;    /* hash set of address records: offset + 1, or 0 if free */
+    uint32_t *seen_no; /* parallel to `seen`: the record's index */
     uint32_t seen_n, seen_cap;
 };
 
@@ -112,7 +112,7 @@ static size_t begin_record(struct answers_draft *d, uint16_t type)
     return at;
 }
 
-/* Returns its length. 0: no message could hold it as well, so it was removed. */
+/* Returns the record's length. If it would exceed the maximum message size, removes it and returns 0. */
 static uint16_t end_record(struct answers_draft *d, size_t at)
 {
     size_t len = d->bytes.len - at;
@@ -143,7 +143,7 @@ static void push_32(struct answers_draft *d, uint32_t value)
     push_16(d, (uint16_t)value);
 }
 
-/* Adds what was written last, of `len` bytes. */
+/* Registers the last `len` bytes as a record. */
 static bool add_record(struct answers_draft *d, uint16_t len, uint16_t target_at, uint32_t address)
 {
     if (len == 0)
@@ -157,7 +157,7 @@ static bool add_record(struct answers_draft *d, uint16_t len, uint16_t target_at
     return true;
 }
 
-/* ---- each address once ---- */
+/* ---- deduplication of addresses ---- */
 
 static uint64_t hash_of(const uint8_t *data, size_t len)
 {
@@ -168,7 +168,7 @@ static uint64_t hash_of(const uint8_t *data, size_t len)
     return h ^ h >> 32;
 }
 
-/* The place of the record that was written last: of an equal one, or free. */
+/* Linear probing: returns the slot of an equal record, or else a free slot. */
 static uint32_t seen_place(const struct answers_draft *d, uint32_t at, uint16_t len)
 {
     const uint8_t *bytes = d->bytes.data;
@@ -204,8 +204,8 @@ static void grow_seen(struct answers_draft *d)
     mem_free(old_no);
 }
 
-/* The record of an address was written last. When there is such a one it is taken away again. False: so it was; its
- * number is in *ret_no. Else it gets `no`. */
+/* Deduplicates the address record just written. A new record gets the index `no`. A duplicate is removed, and false
+ * is returned. In both cases *ret_no is the address's index. */
 static bool is_new(struct answers_draft *d, uint16_t len, uint32_t no, uint32_t *ret_no)
 {
     if (2 * (d->seen_n + 1) > d->seen_cap)
@@ -286,7 +286,7 @@ bool answers_add_soa(struct answers_draft *d, struct bytes server, struct bytes 
                      uint32_t serial, uint32_t negative_ttl_s)
 {
     static const uint32_t refresh_s = 3600, retry_s = 600,
-                          expire_s = 86400; /* nobody transfers it */
+                          expire_s = 86400; /* irrelevant without zone transfers */
     size_t at = begin_record(d, DNS_SOA);
 
     push_name(d, server);
@@ -312,7 +312,7 @@ bool answers_add_texts(struct answers_draft *d, const struct bytes *texts, size_
     size_t at = begin_record(d, DNS_TXT);
 
     if (n == 0)
-        push_string(d, (struct bytes){0}); /* there has to be one */
+        push_string(d, (struct bytes){0}); /* TXT needs at least one string */
     for (size_t i = 0; i < n; i++)
         push_string(d, texts[i]);
     return add_record(d, end_record(d, at), 0, ANSWERS_NO_ADDRESS);
@@ -331,8 +331,8 @@ bool answers_add_hinfo(struct answers_draft *d)
 
 struct writing {
     uint8_t *out;
-    size_t at, limit; /* OPT has its room behind the limit */
-    bool shorten;     /* TTLs */
+    size_t at, limit; /* space for OPT is reserved beyond the limit */
+    bool shorten;
     uint32_t ttl_max_s;
 };
 
@@ -341,7 +341,7 @@ static inline uint32_t get32(const uint8_t *p)
     return (uint32_t)p[0] << 24 | (uint32_t)p[1] << 16 | (uint32_t)p[2] << 8 | p[3];
 }
 
-/* False: it does not fit. */
+/* Returns false if the record does not fit. */
 static inline bool put_record(struct writing *w, const uint8_t *record, size_t len)
 {
     if (len > w->limit - w->at)
@@ -353,7 +353,8 @@ static inline bool put_record(struct writing *w, const uint8_t *record, size_t l
     return true;
 }
 
-/* The addresses of the targets of the first `n` records from `start` on, which are at `first`. How many fit. */
+/* Adds the target addresses of the `n` records from index `start`, which were written at offset `first`. Returns how
+ * many fit. */
 static unsigned put_addresses(struct writing *w, struct answers *a, uint32_t start, uint32_t n,
                               size_t first)
 {
@@ -376,7 +377,7 @@ static unsigned put_addresses(struct writing *w, struct answers *a, uint32_t sta
     return count;
 }
 
-/* The records; true: all of them. */
+/* Returns true if all answer records fit. */
 static bool put_answers(struct writing *w, struct answers *a)
 {
     uint32_t n = a->records_n, start = a->ordered ? 0 : a->turn, i = 0;
@@ -390,7 +391,7 @@ static bool put_answers(struct writing *w, struct answers *a)
             break;
     }
     put16(w->out + 6, i);
-    if (a->addresses_n && i == n) /* what was cut off is asked for again anyway */
+    if (a->addresses_n && i == n) /* after truncation the client retries anyway */
         put16(w->out + 10, put_addresses(w, a, start, i, first));
     return i == n;
 }

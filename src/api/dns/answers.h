@@ -18,48 +18,49 @@
 #define ANSWERS_NO_ADDRESS UINT32_MAX
 
 struct answer_record {
-    uint32_t at; /* in the bytes */
+    uint32_t at; /* offset in answers.bytes */
     uint16_t len;
-    uint16_t target_at; /* in the record; 0: none */
-    uint32_t address;   /* which of the addresses is the target's, or ANSWERS_NO_ADDRESS */
+    uint16_t target_at; /* offset of the SRV target within the record; 0: none */
+    uint32_t address;   /* index of the target's address, or ANSWERS_NO_ADDRESS */
 };
 
 struct answer_address {
     uint32_t at;
     uint16_t len;
-    uint32_t seen; /* in which message it was last, so that it is in each once */
+    uint32_t seen; /* number of the last message that included it, to avoid duplicates */
 };
 
-struct answers { /* one piece of memory */
+struct answers { /* a single allocation */
     struct answer_record *records;
     struct answer_address *addresses;
     const uint8_t *bytes;
     uint32_t records_n, addresses_n, bytes_n;
-    uint32_t turn;     /* where the next message begins */
-    uint32_t messages; /* made of it */
-    size_t size;       /* of the memory */
-    bool ordered;      /* as they stand: no turns */
+    uint32_t turn;     /* index of the first record of the next message */
+    uint32_t messages; /* messages written so far */
+    size_t size;       /* of the allocation */
+    bool ordered;      /* keep the order instead of rotating */
 };
 
-/* ---- making them ---- */
+/* ---- building records ---- */
 
-struct answers_draft; /* grows; bounded by what a message can hold */
+struct answers_draft; /* grows up to the maximum message size */
 
 struct answers_draft *answers_begin(uint32_t ttl_s);
-void answers_set_ttl(struct answers_draft *d, uint32_t ttl_s); /* of what is added from now on */
-/* All that is here is put together, and the draft is gone. Free with mem_free(). */
+void answers_set_ttl(struct answers_draft *d, uint32_t ttl_s); /* for records added from now on */
+/* Packs the records and frees the draft. Free the result with mem_free(). */
 struct answers *answers_end(struct answers_draft *d, bool ordered);
 
-/* Each adds one record, unless it is there already or no message could hold it as well; false: not added. */
+/* Each adds one record. They return false for a duplicate address, or if the records would exceed the maximum
+ * message size. */
 bool answers_add_address(struct answers_draft *d, int family, const void *addr);
-bool answers_add_name(struct answers_draft *d, uint16_t type,
-                      struct bytes name); /* CNAME, PTR, NS; as in messages */
+/* CNAME, PTR or NS; `name` is in wire format. */
+bool answers_add_name(struct answers_draft *d, uint16_t type, struct bytes name);
 bool answers_add_soa(struct answers_draft *d, struct bytes server, struct bytes mail,
                      uint32_t serial, uint32_t negative_ttl_s);
-bool answers_add_texts(struct answers_draft *d, const struct bytes *texts,
-                       size_t n);                /* TXT; longer ones are cut */
+/* TXT; strings are truncated to 255 bytes. */
+bool answers_add_texts(struct answers_draft *d, const struct bytes *texts, size_t n);
 bool answers_add_hinfo(struct answers_draft *d); /* RFC 8482 */
-/* Its target is `name`, as in messages; with family AF_UNSPEC nothing is said of its address. */
+/* `name` is the target, in wire format. With AF_UNSPEC, no additional address record is added. */
 bool answers_add_srv(struct answers_draft *d, uint16_t priority, uint16_t weight, uint16_t port,
                      struct bytes name, int family, const void *addr);
 
@@ -67,20 +68,21 @@ bool answers_add_srv(struct answers_draft *d, uint16_t priority, uint16_t weight
 
 struct answer_how {
     enum dns_rcode rcode;
-    uint16_t flags;     /* DNS_AA, DNS_TC, DNS_RA: beside what the question's flags lead to */
-    size_t room;        /* the message may have so many bytes; DNS_UDP_PLAIN at least */
+    uint16_t flags;     /* DNS_AA, DNS_TC, DNS_RA: added to the flags copied from the query */
+    size_t room;        /* at least DNS_UDP_PLAIN */
     int ede;            /* extended error (RFC 8914), for clients with EDNS; -1: none */
-    uint32_t ttl_max_s; /* of all records */
-    const struct answers *authority; /* of a negative answer: the zone's SOA; NULL: none */
-    uint8_t authority_at;            /* where the zone begins in the question's name */
+    uint32_t ttl_max_s; /* cap for all records */
+    const struct answers *authority; /* the zone's SOA for a negative answer, otherwise NULL */
+    uint8_t authority_at;            /* offset of the zone's name in the question's name */
 };
 
-#define ANSWER_EDE_STALE             3 /* of RFC 8914 */
+#define ANSWER_EDE_STALE             3 /* codes of RFC 8914 */
 #define ANSWER_EDE_NOT_READY         14
 #define ANSWER_EDE_PROHIBITED        18
 #define ANSWER_EDE_NOT_AUTHORITATIVE 20
 
-/* Writes the answer to a question; `a` may be NULL: no records. Its length; `out` has how->room bytes. */
+/* Writes the response and returns its length. `a` is NULL if there are no records. `out` must hold opts->max_len
+ * bytes. */
 size_t answers_write(uint8_t *out, const struct question *q, struct answers *a,
                      const struct answer_how *how);
 

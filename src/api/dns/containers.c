@@ -11,10 +11,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#define HOST_SERVERS_US (1 * KITH_SEC) /* /etc/resolv.conf is read at most so often */
+#define HOST_SERVERS_US (1 * KITH_SEC) /* minimum interval between reads of /etc/resolv.conf */
 
 struct dns_containers {
-    pthread_mutex_t lock;     /* of: */
+    pthread_mutex_t lock;     /* guards the fields below */
     struct network_plan plan; /* in mem */
     struct arena mem;
     bool follow_host;
@@ -86,8 +86,8 @@ static void read_host_servers(struct dns_containers *c, kith_time now_us)
     arena_deinit(&mem);
 }
 
-/* kithd asks in the container's place, so it must not reach further: loopback is the container itself, and a private
- * address has to be on one of its networks. False: it has no server. */
+/* kithd queries on the container's behalf, so it must not reach servers that the container cannot: loopback means
+ * the container itself, and a private address must be on one of its networks. Returns false if no server is usable. */
 static bool choose_servers(struct dns_containers *c, const struct plan_container *asker,
                            struct dns_query *query)
 {
@@ -153,7 +153,8 @@ static bool find_reverse(const struct network_plan *plan, const struct plan_cont
     return true;
 }
 
-/* False: it is no private name. Other types than A get no records: NXDOMAIN would hide the name from musl. */
+/* Returns false if the name is not private. Types other than A get an empty answer, because NXDOMAIN would hide the
+ * name from musl. */
 static bool find(const struct network_plan *plan, const struct plan_container *asker,
                  const struct question *q, struct answers_draft *draft, enum dns_rcode *ret)
 {
@@ -174,7 +175,7 @@ static bool find(const struct network_plan *plan, const struct plan_container *a
     return found.n || ours;
 }
 
-/* 0: it is not about a private name. */
+/* Returns the response's length, or 0 if the query is not for a private name. */
 static size_t answer_private(const struct network_plan *plan, const struct plan_container *asker,
                              const struct dns_query *query, uint8_t *out)
 {

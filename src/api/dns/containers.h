@@ -17,9 +17,9 @@ struct dns_containers;
 
 /* With `follow_host`, queries are forwarded to the servers that /etc/resolv.conf names at that time. */
 struct dns_containers *dns_containers_new(bool follow_host);
-void dns_containers_free(struct dns_containers *c); /* may be given NULL */
+void dns_containers_free(struct dns_containers *c); /* accepts NULL */
 
-/* Copies what it needs. Any thread. */
+/* Copies the relevant parts of the plan. Thread-safe. */
 void dns_containers_update(struct dns_containers *c, const struct network_plan *plan);
 
 struct dns_query {
@@ -27,10 +27,10 @@ struct dns_query {
     struct bytes message;
     bool tcp;
     kith_time now_us;
-    struct forward_servers servers; /* result: where to forward it; none: the default servers */
+    struct forward_servers servers; /* output: servers to forward to; empty for the defaults */
 };
 
-/* As responder_answer(), to which it comes down if `c` is NULL. */
+/* Like responder_answer(), which it simply calls if `c` is NULL. */
 enum respond_verdict dns_containers_answer(struct dns_containers *c, struct responder *others,
                                            struct dns_query *query, uint8_t *out, size_t *ret_len);
 

@@ -13,7 +13,7 @@
 #include <string.h>
 #include <sys/random.h>
 
-struct numbers { /* what others may read */
+struct numbers { /* copy of the counters for other threads */
     struct dns_context_counts desk;
     struct respond_counts respond;
     struct times times;
@@ -31,13 +31,14 @@ struct dns {
     struct dns_listener listeners[DNS_CONTEXT_ADDRESSES_MAX];
     size_t listeners_n;
     struct streams *streams;
-    uint8_t *answer; /* by what other servers said: DNS_MESSAGE bytes; NULL: none are asked */
+    /* DNS_MESSAGE bytes for responses built from upstream data; NULL without forwarding. */
+    uint8_t *answer;
     zactor_t *actor;
-    pthread_mutex_t lock; /* of: */
+    pthread_mutex_t lock; /* guards `stats` */
     struct numbers numbers;
 };
 
-/* ---- life ---- */
+/* ---- setup and teardown ---- */
 
 static int listen_all(struct dns *d, struct buf *why)
 {
@@ -56,7 +57,7 @@ struct dns *dns_open(struct dns_config *config, struct buf *why)
     struct dns *d = mem_alloc(sizeof(*d));
     uint64_t seeds[2] = {0};
 
-    /* Without, only whoever shares a place in a table could be guessed. */
+    /* A failure only makes hash collisions predictable. */
     (void)!getrandom(seeds, sizeof(seeds), 0);
     d->config = config;
     pthread_mutex_init(&d->lock, NULL);
@@ -144,7 +145,7 @@ static kith_time deadline(const struct dns *d)
     return d->desk.forward ? kith_time_min(at_us, forward_deadline(d->desk.forward)) : at_us;
 }
 
-/* Whatever has something to do; deadlines are looked at each turn. */
+/* One iteration of the event loop: serves ready sockets and checks all deadlines. */
 static void run(struct dns *d)
 {
     responder_begin(d->desk.responder, d->desk.now_us);

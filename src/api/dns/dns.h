@@ -18,26 +18,27 @@ struct dns_config {               /* borrowed until dns_stop() */
     size_t addresses_n;           /* DNS_CONTEXT_ADDRESSES_MAX at most */
     const char *const *forwards;  /* servers, ADDR:PORT */
     size_t forwards_n;            /* 0: recursion is refused; FORWARD_SERVERS_MAX at most */
-    uint32_t rate;                /* answers a second to one network; 0: no limit */
-    bool rate_own;                /* also to this host's own processes */
+    uint32_t rate;                /* responses per second to one network; 0: no limit */
+    bool rate_own;                /* apply the limit to local clients too */
     bool for_containers; /* see containers.h; without `forwards` it uses the host's resolvers */
     struct respond_config respond; /* `forwards` and `seed` are filled in here */
 };
 
 struct dns;
 
-/* Listens; nothing is answered yet. NULL with the reason in *why. */
+/* Opens the sockets; queries are served after dns_start(). Returns NULL with the reason in *why. */
 struct dns *dns_open(struct dns_config *config, struct buf *why);
 void dns_start(struct dns *d);
-void dns_stop(struct dns *d); /* may be given NULL */
+void dns_stop(struct dns *d); /* accepts NULL */
 
-/* For containers: the names that they resolve from now on. Any thread. */
+/* Replaces the names that containers resolve. Requires for_containers. Thread-safe. */
 void dns_set_plan(struct dns *d, const struct network_plan *plan);
 
-/* Queries up to now; from any thread. */
+/* Returns the number of queries received so far. Thread-safe. */
 uint64_t dns_answered(struct dns *d);
 
-/* Appends what /metrics shows of DNS; `arg` is the struct dns, from dns_open() to dns_stop(). Any thread. */
+/* Appends the DNS part of /metrics. `arg` is the struct dns. Any thread may call it between dns_open() and
+ * dns_stop(). */
 void dns_metrics(void *arg, struct buf *out);
 
 #endif

@@ -14,20 +14,20 @@ struct dns_containers;
 struct dns_context_counts {
     uint64_t udp, tcp;               /* queries */
     uint64_t dropped, slipped;       /* by the rate limit */
-    uint64_t streams;                /* now */
-    uint64_t turned_away;            /* streams that were closed for others */
-    uint64_t forwarded, unforwarded; /* sent on; could not be, or nobody answered */
+    uint64_t streams;                /* open TCP connections */
+    uint64_t turned_away;            /* connections closed in favour of new ones */
+    uint64_t forwarded, unforwarded; /* failed: could not be sent, or got no response */
 };
 
 struct dns_context {
     struct responder *responder;
     struct rate *rate;                 /* NULL: no limit */
-    bool rate_own;                     /* for clients of this host, too */
-    struct forward *forward;           /* NULL: nothing is sent on */
-    struct dns_containers *containers; /* NULL: its clients are not the containers of this host */
-    kith_time now_us;                  /* of this turn */
+    bool rate_own;                     /* apply the limit to local clients too */
+    struct forward *forward;           /* NULL: no forwarding */
+    struct dns_containers *containers; /* NULL unless this server is for containers */
+    kith_time now_us;                  /* start of the current loop iteration */
     struct dns_context_counts counts;
-    struct times times; /* from a query's arrival in the thread to its answer's departure */
+    struct times times; /* latency from receiving a query to sending its response */
 };
 
 #endif

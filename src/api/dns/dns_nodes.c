@@ -10,9 +10,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define COST_FACTOR 10 /* gathering takes no more than a tenth of the time */
+#define COST_FACTOR 10 /* rebuilding takes at most a tenth of the time */
 
-struct place { /* of a member among those with addresses */
+struct place {
     int family;
     struct in6_addr addr;
     const struct lookup_member *member;
@@ -20,12 +20,12 @@ struct place { /* of a member among those with addresses */
 
 struct dns_nodes {
     struct arena mem;
-    struct lookup_member *items; /* by name, in lower case */
+    struct lookup_member *items; /* sorted by name, ignoring case */
     size_t n;
-    struct place *places; /* by address */
+    struct place *places; /* sorted by address */
     size_t places_n;
     uint32_t alive, not_alive;
-    uint64_t generation, index; /* of the file that they are of */
+    uint64_t generation, index; /* version of the lookup file at the last rebuild */
     kith_time next_us;
     bool gathered;
     bool dotted; /* some name has a dot */
@@ -46,7 +46,7 @@ void dns_nodes_free(struct dns_nodes *m)
     mem_free(m);
 }
 
-/* ---- orders ---- */
+/* ---- comparators ---- */
 
 static int compare_names(struct bytes a, struct bytes b)
 {
@@ -80,7 +80,7 @@ static int by_address(const void *a, const void *b)
     return order ? order : ulid_compare(&x->member->id, &y->member->id);
 }
 
-/* ---- gathering ---- */
+/* ---- rebuilding ---- */
 
 static void add_place(struct dns_nodes *m, const struct lookup_member *member)
 {
@@ -146,13 +146,13 @@ void dns_nodes_refresh(struct dns_nodes *m, const struct lookup_map *map, kith_t
     gather(m, map);
     m->gathered = true;
     m->generation = map->generation;
-    m->index = index; /* from before: what changed meanwhile is seen next time */
+    m->index = index; /* read before the rebuild, so a concurrent change causes another */
     kith_time took_us = COST_FACTOR * (clock_now_us() - begun_us);
 
     m->next_us = now_us + (took_us > NODES_FRESH_US ? took_us : NODES_FRESH_US);
 }
 
-/* ---- asking ---- */
+/* ---- lookups ---- */
 
 static size_t living_first(const struct lookup_member **list, size_t n)
 {
@@ -186,7 +186,7 @@ static bool begins(const struct in6_addr *a, const struct in6_addr *b, unsigned 
            (!rest || (a->s6_addr[bits / 8] ^ b->s6_addr[bits / 8]) >> (8 - rest) == 0);
 }
 
-/* Its place, or that of the next one. */
+/* Returns the position of the first address that is not less than `addr`. */
 static size_t place_of(const struct dns_nodes *m, int family, const struct in6_addr *addr)
 {
     size_t low = 0, high = m->places_n;

@@ -17,26 +17,25 @@
 struct dns_nodes;
 
 struct dns_nodes *dns_nodes_new(void);
-void dns_nodes_free(struct dns_nodes *m); /* may be given NULL */
+void dns_nodes_free(struct dns_nodes *m); /* accepts NULL */
 
-/* Looks at the file when it is time. The map is open. */
+/* Rebuilds the index if that is due. `map` must be open. */
 void dns_nodes_refresh(struct dns_nodes *m, const struct lookup_map *map, kith_time now_us);
 
-/* Those of this name or address, but for whoever left, and for the dead where one lives: names and addresses are given
- * again. Fills up to `max`; borrowed until the next refresh. */
+/* Finds up to `max` members by name (dns_nodes_at(): by address). Names and addresses get reused, so members that
+ * left are omitted, and so are dead ones if a live one matches. Results are borrowed until the next refresh. */
 size_t dns_nodes_named(const struct dns_nodes *m, struct bytes name,
                        const struct lookup_member **ret, size_t max);
-/* Members have names that end with a dot and this one: it exists, and nothing is at it (RFC 8020). */
+/* True if a member's name ends in ".NAME", which makes NAME an empty non-terminal (RFC 8020). */
 bool dns_nodes_below(const struct dns_nodes *m, struct bytes name);
 size_t dns_nodes_at(const struct dns_nodes *m, int family, const struct in6_addr *addr,
                     const struct lookup_member **ret, size_t max);
 
-/* There is a member whose address begins with so many bits. */
+/* True if a member's address has the prefix addr/bits. */
 bool dns_nodes_within(const struct dns_nodes *m, int family, const struct in6_addr *addr,
                       unsigned bits);
 
-/* Of the members that have not left, half or more are not alive: this side is cut off from them, or they ended
- * together. */
+/* True if at least half of the members that have not left are dead, through a partition or a mass failure. */
 bool dns_nodes_cut_off(const struct dns_nodes *m);
 
 #endif

@@ -12,28 +12,28 @@
 #include <unistd.h>
 
 #define EVENTS_MAX 64
-#define LENGTH     2 /* bytes of the length before a message by TCP */
+#define LENGTH     2 /* size of the length prefix of a TCP message */
 
 struct asking {
     TAILQ_ENTRY(asking)
-    others; /* of those that wait, the next to give up first; or of those that are done */
+    others; /* in `waiting`, which is ordered by deadline, or in `done` */
     struct forward_client client;
-    uint8_t query[LENGTH + FORWARD_QUERY_MAX]; /* as it is sent */
-    size_t query_len, question_end;            /* without the length */
-    uint8_t id[2];                             /* the client's */
+    uint8_t query[LENGTH + FORWARD_QUERY_MAX]; /* length prefix and query, as sent upstream */
+    size_t query_len, question_end;            /* excluding the prefix */
+    uint8_t id[2];                             /* the original query id */
     int fd;
-    size_t first; /* of the servers */
+    size_t first; /* index of the first server tried */
     unsigned tries;
     kith_time until_us;
-    struct buf in;           /* TCP: length and what has come of the message */
-    struct buf client_query; /* where another one is sent; else empty */
+    struct buf in;           /* the response; for TCP with its length prefix until it is complete */
+    struct buf client_query; /* empty unless a substitute query is sent */
 };
 
 TAILQ_HEAD(askings, asking);
 
 struct forward {
     struct forward_server servers[FORWARD_SERVERS_MAX];
-    size_t servers_n, first; /* the one that answered last is asked first */
+    size_t servers_n, first; /* `first`: the server that responded last is tried first */
     int epoll_fd;
     struct askings waiting, done;
     size_t waiting_n;
@@ -41,7 +41,7 @@ struct forward {
     uint8_t in[DNS_MESSAGE];
 };
 
-/* ---- life ---- */
+/* ---- setup and teardown ---- */
 
 struct forward *forward_new(const char *const *servers, size_t n, struct buf *why)
 {
@@ -99,7 +99,7 @@ void forward_free(struct forward *f)
     mem_free(f);
 }
 
-/* ---- asking ---- */
+/* ---- sending ---- */
 
 static bool is_stream(const struct asking *a)
 {
@@ -114,7 +114,7 @@ static const struct forward_server *server_of(const struct forward *f, const str
     return own->n ? &own->list[turn % own->n] : &f->servers[turn % f->servers_n];
 }
 
-/* Sends to the next server, by a new socket. Not 0: it does not go. */
+/* Queries the next server on a new socket. Returns nonzero on failure. */
 static int ask(struct forward *f, struct asking *a)
 {
     a->first = a->tries ? a->first : f->first;
@@ -145,7 +145,7 @@ static void finish(struct forward *f, struct asking *a)
     TAILQ_INSERT_TAIL(&f->done, a, others);
 }
 
-/* The next server's turn, or the end. */
+/* Tries the next server, or gives up after FORWARD_TRIES attempts. */
 static void go_on(struct forward *f, struct asking *a, kith_time now_us)
 {
     buf_reset(&a->in);
@@ -192,13 +192,13 @@ int forward_send_other(struct forward *f, const struct forward_client *client, s
 
 /* ---- answers ---- */
 
-/* Servers that cannot read a query do not repeat its question. */
+/* A server that cannot parse a query does not echo the question. */
 static bool is_error_alone(const uint8_t *message, size_t len)
 {
     return len >= DNS_HEADER && message[4] == 0 && message[5] == 0 && message[3] & 0xf;
 }
 
-/* It has our id and the question, to the letter. */
+/* True if the message has the query's id and echoes the question byte for byte, or is a bare error with that id. */
 static bool is_answer(const struct asking *a, const uint8_t *message, size_t len)
 {
     const uint8_t *query = a->query + LENGTH;
@@ -217,7 +217,7 @@ static void take_datagram(struct forward *f, struct asking *a, kith_time now_us)
 
     if (len < 0 && (errno == EAGAIN || errno == EINTR))
         return;
-    if (len < 0) { /* nobody is there */
+    if (len < 0) { /* the server is unreachable */
         go_on(f, a, now_us);
     } else if (is_answer(a, f->in, (size_t)len)) {
         f->first = a->first + a->tries - 1;
@@ -247,7 +247,7 @@ static void take_stream(struct forward *f, struct asking *a, kith_time now_us)
     }
 }
 
-/* A connection stands, or could not be made: the query is small enough for one send. */
+/* Called when connect() has succeeded or failed. The query is small enough for one send(). */
 static void send_stream(struct forward *f, struct asking *a, kith_time now_us)
 {
     struct epoll_event event = {.events = EPOLLIN, .data.ptr = a};
@@ -302,7 +302,7 @@ bool forward_take(struct forward *f, struct forward_done *ret)
     memcpy(a->query + LENGTH, a->id, sizeof(a->id));
     if (a->in.len) {
         memcpy(a->in.data, a->id, sizeof(a->id));
-        a->in.data[2] &= (uint8_t) ~(DNS_AA >> 8); /* it is not ours */
+        a->in.data[2] &= (uint8_t) ~(DNS_AA >> 8); /* this server is not authoritative */
         a->in.data[3] |= DNS_RA;
     }
     *ret = (struct forward_done){.client = &a->client,

@@ -19,7 +19,7 @@
 #define FORWARD_MAX         256
 #define FORWARD_TRIES       3
 #define FORWARD_TRY_US      (1500 * KITH_MS)
-#define FORWARD_QUERY_MAX   1232 /* bytes of a query that is sent on */
+#define FORWARD_QUERY_MAX   1232 /* maximum size of a forwarded query */
 #define FORWARD_CONTROL     64
 
 struct forward_server {
@@ -32,41 +32,43 @@ struct forward_servers {
     size_t n;
 };
 
-struct forward_client { /* who gets the answer */
-    int fd;             /* UDP: to be sent by */
-    uint64_t stream;    /* TCP: its number; 0: UDP */
+struct forward_client { /* recipient of the response */
+    int fd;             /* UDP: socket to respond on */
+    uint64_t stream;    /* TCP: connection number; 0 for UDP */
     struct sockaddr_storage addr;
     socklen_t addr_len;
-    uint8_t control[FORWARD_CONTROL]; /* where the query came in */
+    /* Ancillary data with the address that the query arrived at. */
+    uint8_t control[FORWARD_CONTROL];
     size_t control_len;
-    struct forward_servers servers; /* for this client; none: the default ones */
+    struct forward_servers servers; /* overrides the default servers unless empty */
 };
 
 struct forward_done {
     const struct forward_client *client;
-    struct bytes query, answer; /* no answer: none came */
-    bool other;                 /* the answer is to another question than the client's */
+    struct bytes query, answer; /* `answer` is empty if no server responded */
+    bool other;                 /* the answer is to the substitute query of forward_resolve() */
 };
 
 struct forward;
 
-/* Servers as ADDR:PORT or [ADDR]:PORT. NULL with the reason in *why. */
+/* Servers are ADDR:PORT or [ADDR]:PORT. Returns NULL with the reason in *why. */
 struct forward *forward_new(const char *const *servers, size_t n, struct buf *why);
-void forward_free(struct forward *f); /* may be given NULL */
+void forward_free(struct forward *f); /* accepts NULL */
 
-/* 0, or 1: it cannot be sent on now. */
+/* Returns 0, or 1 if the query cannot be forwarded now. */
 int forward_send(struct forward *f, const struct forward_client *client, struct bytes query,
                  kith_time now_us);
 
-/* The same, but `other` is sent: what comes is for the client's query to be answered by. */
+/* Like forward_send(), but sends `upstream` in place of the client's query. The caller builds the client's response
+ * from the result. */
 int forward_send_other(struct forward *f, const struct forward_client *client, struct bytes query,
                        struct bytes other, kith_time now_us);
 
-int forward_fd(const struct forward *f); /* readable: forward_run() has something to do */
+int forward_fd(const struct forward *f); /* readable when forward_run() has work */
 kith_time forward_deadline(const struct forward *f);
 void forward_run(struct forward *f, kith_time now_us);
 
-/* The next that is done with; borrowed until the next call. False: none. */
+/* Pops the next finished query, or returns false. *ret is borrowed until the next call. */
 bool forward_take(struct forward *f, struct forward_done *ret);
 
 #endif

@@ -24,7 +24,7 @@ static bool read_query(const struct lookup_map *map, struct bytes name, struct a
     return false;
 }
 
-/* Itself; else the template whose name is the longest beginning. */
+/* Finds the query with this exact name, or else the template with the longest matching prefix. */
 static bool find_query(const struct lookup_map *map, struct bytes name, struct arena *mem,
                        struct prepared_query *ret)
 {
@@ -46,7 +46,7 @@ struct finding {
     struct answers_draft *draft;
     uint16_t type;
     bool addressed;
-    struct records_name alias; /* the first address that is a name; len 0: none */
+    struct records_name alias; /* the first endpoint address that is a host name; len 0: none */
 };
 
 static void add(struct finding *f, const struct lookup_endpoint *e, struct arena *mem)
@@ -68,7 +68,7 @@ static void add(struct finding *f, const struct lookup_endpoint *e, struct arena
         (void)answers_add_address(f->draft, target.family, literal);
 }
 
-/* How many endpoints there are of a service that the query asks for; their records are added. */
+/* Adds the records of the service's endpoints that match the query. Returns the number of matches. */
 static uint32_t look_at(struct finding *f, const struct lookup_map *map, struct bytes service,
                         struct arena *mem)
 {
@@ -107,7 +107,7 @@ static void look(struct zone_answer *ret, struct finding *f, const struct lookup
             n = look_at(f, map, q->failover[next++], mem);
     }
     if (f->alias.len && !f->addressed) {
-        answers_set_ttl(f->draft, 0); /* as zone.c: it is for all types */
+        answers_set_ttl(f->draft, 0); /* a CNAME must not be cached: see add_alias() in zone.c */
         answers_add_name(f->draft, DNS_CNAME, records_name_bytes(&f->alias));
         memcpy(ret->alias, f->alias.bytes, f->alias.len);
         ret->alias_len = f->alias.len;

@@ -6,7 +6,7 @@
  */
 #include "api/dns/zone.h"
 
-/* As zone_look(). `turn`: which record an answer begins with, unless the nearest are first. */
+/* Like zone_lookup(). `rotation` selects the first record, unless the records are sorted by distance. */
 int prepared_look(struct zone_answer *ret, const struct zone_config *config,
                   const struct lookup_map *map, uint16_t type, const struct query_name *asked,
                   uint32_t turn);

@@ -5,15 +5,16 @@
 #include <ctype.h>
 #include <string.h>
 
-#define BELOW_MAX    (4 + 2 * (DNS_LABEL_MAX + 1)) /* of a name in a domain, about: TAG.NAME.service */
-#define REVERSE_4    4                             /* labels before in-addr.arpa */
+/* Approximate space needed below a domain for TAG.NAME.service. */
+#define BELOW_MAX    (4 + 2 * (DNS_LABEL_MAX + 1))
+#define REVERSE_4    4 /* labels before in-addr.arpa */
 #define REVERSE_6    32
 #define HEX_PER_BYTE 2
 
 static const uint8_t in_addr_arpa[] = "\7in-addr\4arpa";
 static const uint8_t ip6_arpa[] = "\3ip6\4arpa";
 
-/* What people's programs take as a part of a host's name, or of a service's with a "_". */
+/* Accepts host name labels, plus the "_" of service names. */
 static bool is_label(const char *s, size_t len)
 {
     for (size_t i = 0; i < len; i++) {
@@ -69,12 +70,13 @@ int domain_read(struct domain *ret, const char *text)
     if (len == 0 || len > DNS_NAME_MAX - BELOW_MAX)
         return 1;
     ret->len = (uint8_t)len;
-    for (size_t i = 0; i < len; i++) /* no length of a label is a letter */
+    for (size_t i = 0; i < len; i++) /* length bytes are below 'A', so they stay unchanged */
         ret->name[i] = (uint8_t)tolower(name[i]);
     return 0;
 }
 
-/* The name ends with this one, at a label; how many labels are before, or -1. */
+/* Returns the number of labels before the suffix `name`, or -1 if the question does not end with it at a label
+ * boundary. */
 static int labels_before(const struct question *q, const uint8_t *name, size_t len)
 {
     if (q->name_len < len)
@@ -149,7 +151,7 @@ static bool is_directory(struct query_name_text t)
     return is(t, "service") || is(t, "node") || is(t, "addr") || is(t, "query") || is(t, "mesh");
 }
 
-/* Behind these labels there is another cluster's name. Consul's form ends with what it is. */
+/* Parses a name whose first `before` labels end in CLUSTER, CLUSTER.dc or CLUSTER.peer. */
 static enum query_name_kind read_abroad(struct query_name *a, const struct question *q, int before)
 {
     struct query_name_text last = label(q, (unsigned)before - 1);
@@ -166,7 +168,7 @@ static enum query_name_kind read_abroad(struct query_name *a, const struct quest
     return before <= 1 ? QUERY_NAME_CLUSTER : read_service(a, q, before);
 }
 
-/* `before` labels are before the domain. */
+/* `before` is the number of labels that precede the domain. */
 static enum query_name_kind read_inside(struct query_name *a, const struct question *q, int before,
                                         const char *datacenter)
 {
@@ -194,13 +196,14 @@ static enum query_name_kind read_inside(struct query_name *a, const struct quest
     a->name = label(q, 0);
     if (addr)
         return read_hex(a, a->name);
-    a->name.len = (size_t)(q->at[before - 1] - q->at[0] - 1); /* up to "node" */
+    /* All labels before "node" or "query". */
+    a->name.len = (size_t)(q->at[before - 1] - q->at[0] - 1);
     return node ? QUERY_NAME_NODE : QUERY_NAME_QUERY;
 }
 
 size_t query_name_dotted(char *ret, size_t room, struct query_name_text name)
 {
-    size_t dot = 0; /* where the first label ends is not said: its length stands before it */
+    size_t dot = 0; /* the first label's length is the byte before name.text */
 
     if (name.len > room)
         return 0;
@@ -221,7 +224,7 @@ static bool read_octet(struct query_name_text t, uint8_t *ret)
     return true;
 }
 
-/* The first octets of an address, which stand last; all 4 of them, or less. */
+/* Reads the first `n` octets of an address, whose labels are in reverse order. */
 static bool read_reverse_4(struct query_name *a, const struct question *q, unsigned n)
 {
     a->family = AF_INET;
@@ -248,7 +251,7 @@ static bool read_reverse_6(struct query_name *a, const struct question *q, unsig
     return true;
 }
 
-/* Whose zone it is nobody tells us. It surely has the name itself, and of a whole address the next one. */
+/* The reverse zone's apex is unknown. Use the name itself or, for a complete address, its parent. */
 static enum query_name_kind found_reverse(struct query_name *a, const struct question *q,
                                           bool whole)
 {

@@ -1,6 +1,6 @@
 #include "api/dns/question.h"
 
-#define LABEL_KIND   0xc0 /* of a length: 0 for a label; both: a pointer; else given up */
+#define LABEL_KIND   0xc0 /* top bits of a length byte: 00 label, 11 pointer, others rejected */
 #define EDNS_DO      0x80 /* in the third byte of OPT's TTL */
 #define RECORD_FIXED 10   /* type, class, TTL, length */
 
@@ -14,7 +14,7 @@ static inline uint8_t lower(uint8_t c)
     return (uint8_t)(c + ((unsigned)(c - 'A') < 26 ? 'a' - 'A' : 0));
 }
 
-/* The name at DNS_HEADER, in lower case. Where it ends; 0: it is none. */
+/* Reads the question's name in lower case. Returns the offset after it, or 0 if it is invalid. */
 static size_t read_name(struct question *q, const uint8_t *message, size_t size)
 {
     size_t from = DNS_HEADER, len = 0;
@@ -33,7 +33,7 @@ static size_t read_name(struct question *q, const uint8_t *message, size_t size)
             return 0;
         for (unsigned i = 0; i < label; i++, len++)
             q->lower[len] = lower(message[from + len]);
-        q->labels++; /* each takes two bytes at least: DNS_LABELS_MAX of them fit */
+        q->labels++; /* a label has at least two bytes, so this cannot exceed DNS_LABELS_MAX */
     }
     q->name_len = (uint8_t)len;
     return from + len;
@@ -47,8 +47,8 @@ static void take_opt(struct question *q, uint16_t size, uint8_t version, uint8_t
     q->room = size < DNS_UDP_PLAIN ? DNS_UDP_PLAIN : size > DNS_UDP_MAX ? DNS_UDP_MAX : size;
 }
 
-/* Behind the name of a record; 0: there is none. Where a pointer leads is not looked at, so none can lead in
- * circles. */
+/* Returns the offset after a record's name, or 0 if it is invalid. Pointers are not followed, so they cannot cause a
+ * loop. */
 static size_t skip_name(const uint8_t *message, size_t size, size_t at)
 {
     while (at < size) {
@@ -65,7 +65,7 @@ static size_t skip_name(const uint8_t *message, size_t size, size_t at)
     return 0;
 }
 
-/* Records behind the question that are not one OPT alone. False: they are no records, or there are two OPTs. */
+/* Scans the `n` records after the question for OPT. Returns false if they are malformed, or there are two OPTs. */
 static bool read_records(struct question *q, const uint8_t *message, size_t size, unsigned n)
 {
     size_t at = q->end;
@@ -120,7 +120,7 @@ int question_read(struct question *ret, const uint8_t *message, size_t size)
     ret->end = at + 4;
     if (read_more(ret, message, size))
         return 0;
-    ret->end = DNS_HEADER; /* what cannot be read is not repeated */
+    ret->end = DNS_HEADER; /* do not echo a malformed query */
     ret->edns = false;
     return QUESTION_BROKEN;
 }

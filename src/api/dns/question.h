@@ -12,15 +12,14 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define DNS_HEADER     12
-#define DNS_NAME_MAX   255 /* bytes of a name as it stands in messages, with the root's zero */
-#define DNS_LABEL_MAX  63
-#define DNS_LABELS_MAX 127
-#define DNS_UDP_PLAIN  512 /* what every client takes */
-#define DNS_UDP_MAX                                                                                \
-    1232 /* the most that is sent by UDP: more would be cut into fragments somewhere */
+#define DNS_HEADER            12
+#define DNS_NAME_MAX          255 /* in wire format, including the root's zero byte */
+#define DNS_LABEL_MAX         63
+#define DNS_LABELS_MAX        127
+#define DNS_UDP_PLAIN         512  /* UDP size that every client accepts */
+#define DNS_UDP_MAX           1232 /* Largest UDP response. Larger ones risk IP fragmentation. */
 #define DNS_MESSAGE           65535
-#define DNS_RECORDS_LOOKED_AT 16 /* behind the question; a message with more is refused */
+#define DNS_RECORDS_LOOKED_AT 16 /* after the question; a message with more is refused */
 
 enum dns_type {
     DNS_A = 1,
@@ -33,7 +32,7 @@ enum dns_type {
     DNS_AAAA = 28,
     DNS_SRV = 33,
     DNS_OPT = 41,
-    DNS_META_FIRST = 128, /* types from here to 254 are no data: transfers, keys of transactions */
+    DNS_META_FIRST = 128, /* meta types, such as zone transfers and transaction keys */
     DNS_META_LAST = 254,
     DNS_ANY = 255,
 };
@@ -47,8 +46,8 @@ enum dns_rcode {
     DNS_NXDOMAIN = 3,
     DNS_NOTIMP = 4,
     DNS_REFUSED = 5,
-    DNS_RCODES = 6,   /* those above are counted one by one */
-    DNS_BADVERS = 16, /* its upper bits stand in the OPT record */
+    DNS_RCODES = 6,   /* the codes above have individual counters */
+    DNS_BADVERS = 16, /* its upper bits are in the OPT record */
 };
 
 enum dns_flags { /* of the header's second word */
@@ -62,32 +61,30 @@ enum dns_flags { /* of the header's second word */
 };
 
 struct question {
-    const uint8_t *message; /* borrowed: as long as what was read */
-    size_t end;         /* of header and question in it; DNS_HEADER: no question could be read */
-    uint16_t id, flags; /* flags: as they came */
+    const uint8_t *message; /* borrowed from the caller of question_read() */
+    size_t end;             /* offset after the question; DNS_HEADER if it could not be parsed */
+    uint16_t id, flags;     /* as received */
     uint16_t type, class;
-    uint8_t name_len, labels; /* the root alone: 1 and 0 */
-    uint16_t room;            /* the client takes so much by UDP, DNS_UDP_PLAIN to DNS_UDP_MAX */
+    uint8_t name_len, labels; /* 1 and 0 for the root */
+    uint16_t room; /* the client's UDP payload size, clamped to DNS_UDP_PLAIN..DNS_UDP_MAX */
     bool edns;
-    uint8_t version; /* of EDNS */
-    bool
-        secure; /* DO: the client takes DNSSEC's records; there are none, but the bit goes back (RFC 3225) */
-    uint8_t lower[DNS_NAME_MAX]; /* the name as in messages, in lower case */
-    uint8_t
-        at[DNS_LABELS_MAX + 1]; /* where each label's length stands in it; the last: the root's */
+    uint8_t version;                /* of EDNS */
+    bool secure;                    /* the DO bit, which is only echoed (RFC 3225) */
+    uint8_t lower[DNS_NAME_MAX];    /* the name in wire format and lower case */
+    uint8_t at[DNS_LABELS_MAX + 1]; /* offset of each label in `lower`, then of the root */
 };
 
 enum question_problem {
-    QUESTION_IGNORED =
-        1, /* too short for a header, or a response: no answer, or two servers would go on for ever */
-    QUESTION_BROKEN, /* FORMERR; `id` and `flags` are there */
-    QUESTION_OTHER,  /* NOTIMP: an opcode that is not QUERY; as above */
+    /* Too short for a header, or a response. Replying could make two servers loop forever. */
+    QUESTION_IGNORED = 1,
+    QUESTION_BROKEN, /* FORMERR; `id` and `flags` are valid */
+    QUESTION_OTHER,  /* NOTIMP, the opcode is not QUERY; `id` and `flags` are valid */
 };
 
-/* 0, or an enum question_problem. Whether the type, class and EDNS version can be answered is not decided here. */
+/* Returns 0, or an enum question_problem. Does not check whether the type, class and EDNS version are supported. */
 int question_read(struct question *ret, const uint8_t *message, size_t size);
 
-/* One label of the lower-case name, by its number from the left; its length in *ret_len. */
+/* Returns label `i` of the lower-case name, counted from the left. */
 static inline const char *question_label(const struct question *q, unsigned i, size_t *ret_len)
 {
     *ret_len = q->lower[q->at[i]];

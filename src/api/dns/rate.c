@@ -9,10 +9,10 @@
 #define IPV4_BYTES 3
 
 struct bucket {
-    uint64_t network; /* 0: nobody's */
-    kith_time at_us;  /* when `left` was so much */
-    uint32_t left;    /* in thousandths of an answer */
-    uint32_t over;    /* answers beyond, since it had some */
+    uint64_t network; /* 0: unused */
+    kith_time at_us;  /* time of the last refill */
+    uint32_t left;    /* tokens, in thousandths */
+    uint32_t over;    /* consecutive queries over the limit */
 };
 
 struct rate {
@@ -34,7 +34,7 @@ void rate_free(struct rate *r)
     mem_free(r);
 }
 
-/* Its prefix, never 0. */
+/* Returns the client's network prefix, tagged so that it is never 0. */
 static uint64_t network_of(const struct sockaddr *client)
 {
     uint64_t network = 0;
@@ -57,7 +57,7 @@ static uint64_t mix(uint64_t h)
     return h ^ h >> 33;
 }
 
-#define WHOLE 1000 /* thousandths */
+#define WHOLE 1000 /* in thousandths */
 
 static void refill(struct rate *r, struct bucket *b, kith_time now_us)
 {
@@ -66,7 +66,7 @@ static void refill(struct rate *r, struct bucket *b, kith_time now_us)
     uint64_t more = passed_us >= (uint64_t)KITH_SEC ? most : passed_us * r->per_second / WHOLE;
 
     if (more == 0)
-        return; /* and the time goes on to count */
+        return; /* keep at_us, so that elapsed time accumulates */
     b->left = (uint32_t)(b->left + more < most ? b->left + more : most);
     b->at_us = now_us;
 }

@@ -5,8 +5,8 @@
  * because the source address of a UDP packet may be spoofed. Queries over the limit are dropped, except that every
  * RATE_SLIP-th gets an empty answer with TC, so that a real client retries over TCP. Pure.
  *
- * Each network has a bucket of one second's allowance, in a table of RATE_PLACES. On a collision the new network takes
- * the bucket over, full. A flood from many networks therefore only loosens the limit for others.
+ * Each network has a token bucket of one second's allowance, in a table of RATE_BUCKETS. On a collision the new network
+ * takes the bucket over, full. A flood from many networks therefore only loosens the limit for others.
  */
 #include "lib/base/time.h"
 
@@ -15,17 +15,17 @@
 
 #define RATE_PLACES 8192 /* 24 B each */
 #define RATE_SLIP   2
-#define RATE_MOST   4000000 /* a second: beyond what one thread answers */
+#define RATE_MOST   4000000 /* more than one thread can serve */
 
 enum rate_verdict { RATE_PASS, RATE_SLIPS, RATE_DROP };
 
 struct rate;
 
-struct rate *rate_new(uint32_t per_second,
-                      uint64_t seed); /* per_second > 0; the seed hides who shares a place */
-void rate_free(struct rate *r);       /* may be given NULL */
+/* `per_second` must be positive. A secret seed makes collisions unpredictable. */
+struct rate *rate_new(uint32_t per_second, uint64_t seed);
+void rate_free(struct rate *r); /* accepts NULL */
 
-/* One answer to this client, now. */
+/* Takes a token for one response to this client. */
 enum rate_verdict rate_take(struct rate *r, const struct sockaddr *client, kith_time now_us);
 
 #endif

@@ -9,9 +9,8 @@
 
 #define HEX_MAX      (2 * sizeof(struct in6_addr) + 1)
 #define PRIORITY     1
-#define PRIORITY_FAR 64 /* nobody has measured the way */
-#define NEAR_SHIFT                                                                                 \
-    8 /* ways of up to 256 us are equally near; above, what is within twice of each other */
+#define PRIORITY_FAR 64 /* for endpoints whose distance has not been measured */
+#define NEAR_SHIFT   8  /* Distances below 256 us share one priority. Each doubling adds one. */
 
 bool records_name_in(struct records_name *ret, const struct domain *domain, const char *text,
                      size_t len, const char *parent)
@@ -46,7 +45,7 @@ int records_read_address(const char *text, uint8_t ret[sizeof(struct in6_addr)])
     return inet_pton(AF_INET6, text, ret) == 1 ? AF_INET6 : AF_UNSPEC;
 }
 
-/* The name that is true by itself: HEX.addr.DOMAIN. */
+/* Builds HEX.addr.DOMAIN, which resolves without any lookup. */
 static bool address_name(struct records_name *ret, const struct domain *domain, int family,
                          const uint8_t *addr)
 {

@@ -16,11 +16,11 @@ struct responder {
     struct answers *soas[QUERY_NAME_DOMAINS_MAX];
     uint32_t serials[QUERY_NAME_DOMAINS_MAX];
     uint32_t turn;
-    /* of this turn */
+    /* valid from responder_begin() to responder_end() */
     struct held_use use;
     bool readable, old;
     kith_time now_us;
-    uint8_t other[UPSTREAM_QUERY_MAX]; /* to be asked of other servers */
+    uint8_t other[UPSTREAM_QUERY_MAX]; /* for RESPOND_RESOLVE */
     size_t other_len;
     struct respond_counts counts;
 };
@@ -84,7 +84,6 @@ static size_t write_answer(struct responder *r, const struct question *q, struct
     return len;
 }
 
-/* Without records. */
 static size_t refuse(struct responder *r, const struct question *q, enum dns_rcode rcode, int ede,
                      uint8_t *out)
 {
@@ -108,8 +107,8 @@ static const struct answers *soa_of(struct responder *r, unsigned domain)
 
 struct found {
     enum dns_rcode rcode;
-    struct answers *answers; /* NULL or of no records: none */
-    bool zoned;              /* the name is in one of our domains: */
+    struct answers *answers; /* NULL or empty: a negative answer */
+    bool zoned;              /* the next two fields are valid */
     unsigned domain;
     uint8_t domain_at;
 };
@@ -138,7 +137,7 @@ static bool is_meta(uint16_t type)
     return (type >= DNS_META_FIRST && type <= DNS_META_LAST) || type == DNS_OPT || type == 0;
 }
 
-/* Looks it up; what it has found is kept, if that can be. 0, or an enum zone_result; then also `f` is filled in. */
+/* Returns 0, or an enum zone_result. Fills in `f` in both cases. */
 static int look(struct responder *r, const struct question *q, const struct query_name *asked,
                 struct found *f, struct zone_answer *found)
 {
@@ -153,13 +152,12 @@ static int look(struct responder *r, const struct question *q, const struct quer
     return problem;
 }
 
-/* What is not found there does not exist. */
+/* For these kinds, a name that is not found gets NXDOMAIN. */
 static bool is_ours(enum query_name_kind kind)
 {
     return kind != QUERY_NAME_ELSEWHERE && kind != QUERY_NAME_REVERSE && kind != QUERY_NAME_NETWORK;
 }
 
-/* Names that were not asked for before, or that have changed. */
 static enum respond_verdict answer_anew(struct responder *r, const struct question *q, bool tcp,
                                         uint8_t *out, size_t *ret_len)
 {
@@ -180,7 +178,7 @@ static enum respond_verdict answer_anew(struct responder *r, const struct questi
         wants = false;
         *ret_len = refuse(r, q, DNS_SERVFAIL, NO_EDE, out);
     } else if (problem && !is_ours(asked.kind)) {
-        /* Addresses of others are somebody else's to answer for, too. */
+        /* This includes reverse lookups of addresses that belong to no member. */
         if (!wants)
             *ret_len = refuse(r, q, DNS_REFUSED, ANSWER_EDE_NOT_AUTHORITATIVE, out);
     } else {
@@ -275,13 +273,13 @@ size_t responder_resolved(struct responder *r, struct bytes query, struct bytes 
                                           .domain = asked.domain,
                                           .domain_at = asked.domain_at},
                           tcp, out);
-    else /* the client may know better whom to ask */
+    else /* fall back to the CNAME, which the client may be able to resolve */
         (void)responder_answer(r, query.data, query.len, tcp, out, &len);
     mem_free(answers);
     return len;
 }
 
-/* An answer of no records to whatever can be read as a question. */
+/* Writes a response without records. Returns 0 if the query cannot be parsed. */
 static size_t answer_empty(struct responder *r, const uint8_t *query, size_t size,
                            enum dns_rcode rcode, uint16_t flags, uint8_t *out)
 {

@@ -23,16 +23,16 @@ struct listener {
 };
 
 struct stream {
-    enum kind kind; /* first, as in struct listener: what an epoll event leads to */
+    enum kind kind; /* must be first, as in struct listener: tags the pointer in an epoll event */
     int fd;
-    TAILQ_ENTRY(stream) others; /* who asked last is last */
+    TAILQ_ENTRY(stream) others; /* in LRU order */
     uint64_t number;
-    kith_time since_us; /* when it asked a whole question last, or came */
+    kith_time since_us; /* time of the last complete query, or of the accept */
     struct sockaddr_storage from;
-    struct buf in, out; /* what has come and is not answered; what has not been taken */
-    size_t out_at;      /* so much of it has */
-    bool waits;         /* for what was sent on */
-    bool closed;        /* at the end of this turn it is gone */
+    struct buf in, out; /* unanswered input, and pending output */
+    size_t out_at;      /* bytes of `out` already sent */
+    bool waits;         /* waiting for an upstream response */
+    bool closed;        /* freed at the end of streams_run() */
 };
 
 TAILQ_HEAD(stream_list, stream);
@@ -44,7 +44,7 @@ struct streams {
     size_t listeners_n;
     struct stream_list open, closed;
     uint64_t number;
-    struct dns_query asked; /* that is being answered */
+    struct dns_query asked; /* the query being handled */
     uint8_t answer[LENGTH + DNS_MESSAGE];
 };
 
@@ -59,7 +59,7 @@ struct streams *streams_new(struct dns_context *desk)
     return s;
 }
 
-/* Events of this turn may still lead to it, so its memory goes at the turn's end. */
+/* Pending epoll events may still point to the stream, so it is freed later. */
 static void close_stream(struct streams *s, struct stream *c)
 {
     if (c->closed)
@@ -121,8 +121,8 @@ kith_time streams_deadline(const struct streams *s)
 
 /* ---- one connection ---- */
 
-/* It is read from, or written to: while an answer is not taken no other question is. One that waits for another
- * server's answer may have said already that it has no more to ask: it gets its answer all the same. */
+/* Polls for output or input, never both: no query is read while a response is unsent. Nor is input polled while
+ * forwarding, so that a client that has half-closed still gets its response. */
 static void watch(struct streams *s, struct stream *c)
 {
     struct epoll_event event = {.events = c->out.len ? EPOLLOUT
@@ -173,7 +173,7 @@ static void send_on(struct streams *s, struct stream *c, struct bytes query)
     put(c, s->answer, len);
 }
 
-/* What stands in s->answer is the answer if it cannot be asked for now. */
+/* If the upstream query cannot be sent, responds with the fallback in s->answer. */
 static void resolve(struct streams *s, struct stream *c, struct bytes query, size_t len)
 {
     struct forward_client client = {.fd = -1, .stream = c->number, .servers = s->asked.servers};
@@ -185,7 +185,7 @@ static void resolve(struct streams *s, struct stream *c, struct bytes query, siz
         put(c, s->answer, len);
 }
 
-/* What cannot be answered at all ends the connection. */
+/* A message that gets no response closes the connection. */
 static void answer(struct streams *s, struct stream *c, struct bytes query)
 {
     size_t len = 0;
@@ -215,7 +215,7 @@ static void answer(struct streams *s, struct stream *c, struct bytes query)
     }
 }
 
-/* Answers what has come whole, as long as the answers are taken. */
+/* Answers the complete queries in the buffer, until the socket is full or a query is forwarded. */
 static void answer_all(struct streams *s, struct stream *c)
 {
     size_t at = 0;
@@ -265,7 +265,7 @@ static void take(struct streams *s, struct stream *c)
     answer_all(s, c);
 }
 
-/* ---- all ---- */
+/* ---- accepting and polling ---- */
 
 static void add(struct streams *s, int fd)
 {

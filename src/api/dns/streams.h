@@ -14,22 +14,22 @@
 
 #define STREAMS_MAX       512
 #define STREAMS_IDLE_US   (10 * KITH_SEC)
-#define STREAMS_QUERY_MAX 4096 /* a connection on which a longer one is announced is closed */
-#define STREAMS_ACCEPTED  64   /* of each listening socket in one turn */
+#define STREAMS_QUERY_MAX 4096 /* a larger length prefix closes the connection */
+#define STREAMS_ACCEPTED  64   /* per listening socket and loop iteration */
 
 struct streams;
 
 struct streams *streams_new(struct dns_context *desk);
-void streams_free(struct streams *s); /* may be given NULL */
+void streams_free(struct streams *s); /* accepts NULL */
 
-/* Listens at ADDR:PORT as well. 0, or 1 with the reason in *why. */
+/* Adds a listener at ADDR:PORT. Returns 0, or 1 with the reason in *why. */
 int streams_listen(struct streams *s, const char *address, struct buf *why);
 
-int streams_fd(const struct streams *s); /* readable: streams_run() has something to do */
+int streams_fd(const struct streams *s); /* readable when streams_run() has work */
 kith_time streams_deadline(const struct streams *s);
 void streams_run(struct streams *s); /* between responder_begin() and responder_end() */
 
-/* What was sent on has come back; the connection may have gone meanwhile. */
+/* Sends the response to a forwarded query. Does nothing if the connection has closed meanwhile. */
 void streams_send(struct streams *s, const struct forward_client *client, struct bytes message);
 
 #endif

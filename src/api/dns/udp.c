@@ -9,14 +9,14 @@
 #include <string.h>
 #include <unistd.h>
 
-#define SOCKET_BYTES (1 << 21) /* of queries that wait in the kernel: a burst of some thousands */
+#define SOCKET_BYTES (1 << 21) /* receive buffer, for a burst of a few thousand queries */
 
 struct udp {
     struct dns_context *desk;
     int fd;
     struct sockaddr_storage own;
-    bool anywhere;          /* bound to any address: where a query came in is asked for */
-    struct dns_query asked; /* that is being answered */
+    bool anywhere;          /* bound to the wildcard address, so PKTINFO is enabled */
+    struct dns_query asked; /* the query being handled */
     struct mmsghdr in[UDP_BATCH], out[UDP_BATCH];
     struct iovec in_iov[UDP_BATCH], out_iov[UDP_BATCH];
     struct sockaddr_storage from[UDP_BATCH];
@@ -83,9 +83,8 @@ int udp_fd(const struct udp *u)
     return u->fd;
 }
 
-/* The answer goes out from the address that was asked, by whatever way leads to the client; with the interface that the
- * query came in by, clients beyond another one would get none (ip(7)). Only link-local addresses mean nothing without
- * theirs. */
+/* The response must come from the queried address, but follow normal routing. Pinning it to the incoming interface
+ * would break asymmetric routes (ip(7)). Only IPv6 link-local addresses need their interface. */
 static void forget_interface(struct msghdr *h)
 {
     for (struct cmsghdr *c = CMSG_FIRSTHDR(h); c; c = CMSG_NXTHDR(h, c)) {
@@ -149,7 +148,7 @@ static void send_on(struct udp *u, const struct msghdr *from, struct bytes query
         udp_send(&client, bytes_of(out, len));
 }
 
-/* Not 0: it cannot be asked for now. */
+/* Returns nonzero if the upstream query cannot be sent now. */
 static int resolve(struct udp *u, const struct msghdr *from, struct bytes query)
 {
     struct forward_client client = client_of(u, from);
@@ -169,7 +168,7 @@ static enum rate_verdict judge(struct udp *u, const struct sockaddr *from)
     return rate_take(d->rate, from, d->now_us);
 }
 
-/* The answer's length; 0: none. */
+/* Returns the response's length, or 0 if nothing is to be sent now. */
 static size_t answer(struct udp *u, size_t i, uint8_t *out)
 {
     struct dns_context *d = u->desk;
@@ -205,8 +204,7 @@ static size_t answer(struct udp *u, size_t i, uint8_t *out)
     return 0;
 }
 
-/* What the kernel does not take now is lost, as datagrams may be: its client asks again. One that cannot be sent does
- * not keep the others back. */
+/* Skips a datagram that cannot be sent, so that it does not hold up the others. Its client will retry. */
 static void send_all(struct udp *u, unsigned n)
 {
     unsigned sent = 0;

@@ -8,21 +8,21 @@
 #include "api/dns/forward.h"
 #include "lib/base/buf.h"
 
-#define UDP_BATCH     64   /* datagrams of one system call */
-#define UDP_ROUNDS    8    /* batches before others have their turn */
-#define UDP_QUERY_MAX 2048 /* longer ones are cut, and so cannot be read */
+#define UDP_BATCH     64   /* datagrams per system call */
+#define UDP_ROUNDS    8    /* batches before yielding to other sockets */
+#define UDP_QUERY_MAX 2048 /* longer queries are truncated, and fail to parse */
 
 struct udp;
 
 struct udp *udp_open(const char *address, struct dns_context *desk,
                      struct buf *why); /* NULL: see *why */
-void udp_close(struct udp *u);         /* may be given NULL */
+void udp_close(struct udp *u);         /* accepts NULL */
 int udp_fd(const struct udp *u);
 
 /* Between responder_begin() and responder_end(). */
 void udp_run(struct udp *u);
 
-/* What was sent on has come back; the client is one of any UDP socket here. */
+/* Sends the response to a forwarded query, on the socket that received it. */
 void udp_send(const struct forward_client *client, struct bytes message);
 
 #endif

@@ -11,7 +11,7 @@ size_t upstream_ask(uint8_t out[UPSTREAM_QUERY_MAX], const struct question *q, s
 
     memset(out, 0, DNS_HEADER);
     out[2] = DNS_RD >> 8;
-    out[5] = 1; /* question */
+    out[5] = 1; /* QDCOUNT */
     memcpy(out + DNS_HEADER, name.data, name.len);
     memcpy(out + DNS_HEADER + name.len, end, sizeof(end));
     return DNS_HEADER + name.len + sizeof(end);
@@ -22,7 +22,7 @@ static uint32_t read16(const uint8_t *p)
     return (uint32_t)p[0] << 8 | p[1];
 }
 
-/* Behind a name, whose pointers are not followed; message.len: it has no end. */
+/* Returns the offset after a name, without following pointers, or message.len if it is unterminated. */
 static size_t skip_name(struct bytes message, size_t at)
 {
     while (at < message.len && message.data[at] && message.data[at] <= DNS_LABEL_MAX)

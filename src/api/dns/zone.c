@@ -13,7 +13,7 @@
 #include <string.h>
 
 #define SPACE       "default"
-#define MEMBERS_MAX 16 /* of one name or address that are answered */
+#define MEMBERS_MAX 16 /* per name or address in an answer */
 #define TEXTS_MAX   (8 + LOOKUP_TAGS_MAX)
 
 /* ---- services ---- */
@@ -23,12 +23,12 @@ struct look { /* for one name and type */
     const struct query_name *asked;
     uint16_t type;
     struct answers_draft *draft;
-    bool some;                 /* an endpoint is there, of whatever type of address */
-    bool addressed;            /* an address has been added */
-    struct records_name alias; /* the first address that is a name; len 0: none */
+    bool some;                 /* an endpoint matched, with any kind of address */
+    bool addressed;            /* a matching endpoint has an IP address */
+    struct records_name alias; /* the first endpoint address that is a host name; len 0: none */
 };
 
-struct found { /* one endpoint, copied */
+struct found {
     struct {
         char addr[lookup_room(LOOKUP_ADDR_MAX)];
         char port_name[lookup_room(LOOKUP_NAME_MAX)];
@@ -38,14 +38,14 @@ struct found { /* one endpoint, copied */
     uint8_t addr[sizeof(struct in6_addr)];
 };
 
-/* ---- the name of the zone ---- */
+/* ---- names in the lookup file ---- */
 
 /* The name of a queried service in the lookup file: NAME, or NAME@CLUSTER for a service of another cluster. */
 
 #define ZONE_NAME_SPACE "default"
 #define ZONE_NAME_MAX   (2 * DNS_LABEL_MAX + 1)
 
-/* Borrows the question, and `room`. */
+/* The result points into the question or into `storage`. */
 static struct lookup_name zone_name(const struct query_name *asked, char room[ZONE_NAME_MAX])
 {
     struct query_name_text name = asked->name;
@@ -59,7 +59,8 @@ static struct lookup_name zone_name(const struct query_name *asked, char room[ZO
     return lookup_name(ZONE_NAME_SPACE, strlen(ZONE_NAME_SPACE), name.text, name.len);
 }
 
-/* The cluster that is asked for is joined: it is there by its name alone (core/control/endpoints/remotes.h). */
+/* True if the queried remote cluster is known, which means that the row @CLUSTER exists
+ * (core/control/endpoints/remotes.h). */
 static bool zone_name_has_cluster(const struct lookup_map *map, const struct query_name *asked)
 {
     struct query_name bare = {.name = {"", 0}, .cluster = asked->cluster};
@@ -70,7 +71,7 @@ static bool zone_name_has_cluster(const struct lookup_map *map, const struct que
     return lookup_find(map, &name, &row) == 0 && !row.gone;
 }
 
-/* ---- the zone ---- */
+/* ---- service records ---- */
 
 static bool is_wanted(const struct query_name *asked, const struct lookup_row_ref *row,
                       const struct lookup_endpoint_ref *e)
@@ -93,7 +94,7 @@ static void add_srv(struct look *l, const struct lookup_endpoint_ref *e, const s
     records_add_srv(l->draft, &l->config->domains[l->asked->domain], l->config->near, &target);
 }
 
-/* Its tags, as many as fit into `max` texts, behind what is in *out. */
+/* Appends up to `max` "tag=" strings to `out`, and their end offsets to `ends`. Returns their count. */
 static size_t add_tags(struct buf *out, uint16_t *ends, size_t max,
                        const struct lookup_row_ref *row, const struct lookup_endpoint_ref *e)
 {
@@ -154,7 +155,7 @@ static void add_txt(struct look *l, const struct lookup_row_ref *row,
     buf_deinit(&out);
 }
 
-/* False: the row is a mixture, or damaged. */
+/* Returns false if the row is torn by a concurrent write, or damaged. */
 static bool add_endpoint(struct look *l, const struct lookup_row_ref *row,
                          const struct lookup_endpoint_ref *e)
 {
@@ -177,11 +178,11 @@ static bool add_endpoint(struct look *l, const struct lookup_row_ref *row,
     return true;
 }
 
-/* 0, LOOKUP_TORN. */
+/* Returns 0 or LOOKUP_TORN. */
 static int add_endpoints(struct look *l, const struct lookup_row_ref *row, uint32_t turn)
 {
     uint32_t n = row->endpoints < ZONE_LOOKED_AT ? row->endpoints : ZONE_LOOKED_AT;
-    /* Of very many, others each time; but the nearest stay the nearest. */
+    /* Rotate through the endpoints of a very large service, unless the nearest are wanted. */
     uint64_t from = n < row->endpoints && !l->config->near ? (uint64_t)turn * n : 0;
 
     for (uint32_t i = 0; i < n; i++) {
@@ -203,8 +204,8 @@ static bool is_of_services(uint16_t type)
     return type == DNS_A || type == DNS_AAAA || type == DNS_SRV || type == DNS_TXT;
 }
 
-/* A name that stands for the service's address, where it has none of its own. Resolvers are not to keep it: a CNAME is
- * for all types, and they would not find the SRV records of the same name. */
+/* Adds a CNAME if the service has a host name but no IP address. Its TTL is 0 because a CNAME applies to all types:
+ * a resolver that cached it would miss the name's SRV records. */
 static void add_alias(struct look *l, struct zone_answer *ret)
 {
     ret->alias_len = 0;
@@ -216,7 +217,7 @@ static void add_alias(struct look *l, struct zone_answer *ret)
     ret->alias_len = l->alias.len;
 }
 
-/* Reads the row once; 0, an enum lookup_problem. */
+/* One attempt to read the row. Returns 0, or an enum lookup_problem. */
 static int read_row(struct zone_answer *ret, struct look *l, struct lookup_row_ref *row,
                     uint32_t turn)
 {
@@ -256,7 +257,7 @@ static int look_at(struct zone_answer *ret, struct look *l, const struct lookup_
     return row.gone || (l->asked->tag.len && !l->some) ? ZONE_ABSENT : 0;
 }
 
-/* The label as it was asked for. False: that is in lower case as well. */
+/* Points `text` at the label in its original case. Returns false if that equals the lower-case form. */
 static bool as_asked(struct query_name_text *text, const struct question *q)
 {
     if (text->len == 0)
@@ -276,17 +277,17 @@ static int look_service(struct zone_answer *ret, struct look *l, const struct lo
     struct lookup_name name = zone_name(l->asked, room);
     const uint64_t *word = lookup_watch_word(map, &name);
 
-    /* The word first: what changes after it has been read makes another value. */
+    /* Read the watch word before the row, so that any later change invalidates the answer. */
     ret->value = lookup_get_acquire(word);
     int r = look_at(ret, l, map, &name, turn);
     struct query_name other = *l->asked;
     bool name_differs = as_asked(&other.name, q), tag_differs = as_asked(&other.tag, q);
 
-    /* Other types than these have no records: there are too many of them to be kept. */
+    /* Do not cache other types: there are too many, and services have no such records. */
     ret->word = r == 0 && is_of_services(l->type) ? word : NULL;
     if (r != ZONE_ABSENT || (!name_differs && !tag_differs))
         return r;
-    /* In case that something is called so: names and tags mostly have no capitals. */
+    /* Names and tags are mostly lower case, but retry with the query's original case. */
     struct look again = *l;
 
     again.asked = &other;
@@ -364,7 +365,7 @@ static int look_reverse(struct zone_answer *ret, const struct look *l,
 
 /* ---- the mesh ---- */
 
-/* "127.77.1.2:5480", which the service's meta has on every host. */
+/* Parses the mesh address, such as "127.77.1.2:5480", from the service's meta. */
 static bool read_mesh(const struct lookup_service *s, struct records_target *ret,
                       char text[LOOKUP_ADDR_MAX], uint8_t literal[sizeof(struct in6_addr)])
 {
@@ -498,7 +499,7 @@ int zone_look(struct zone_answer *ret, const struct zone_config *config,
         return 0;
     case QUERY_NAME_SERVICE:
         problem = look_service(ret, &l, map, q, turn);
-        /* _tcp.service.DOMAIN: there may be names below. */
+        /* A name such as _tcp.service.DOMAIN may be an empty non-terminal. */
         return problem == ZONE_ABSENT && asked->tag.len == 0 && asked->name.text[0] == '_'
                    ? 0
                    : problem;

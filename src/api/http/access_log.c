@@ -11,16 +11,16 @@
 #include <time.h>
 #include <unistd.h>
 
-#define PAGE 32768u /* written at once */
+#define PAGE 32768u /* flush threshold */
 
 struct access_log {
     char *path;
     int fd;
-    size_t bytes;     /* of the file */
+    size_t bytes;     /* size of the file */
     struct buf lines; /* not written yet */
 };
 
-/* 0, or errno: nothing has changed. */
+/* Returns 0 or an errno. On failure the previous file stays open. */
 static int open_file(struct access_log *l)
 {
     int fd = open(l->path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0640);
@@ -69,7 +69,7 @@ void access_log_reopen(struct access_log *l)
         (void)open_file(l);
 }
 
-/* The former one gives way. */
+/* Overwrites an existing PATH.1. */
 static void begin_anew(struct access_log *l)
 {
     struct buf other = {0};
@@ -88,7 +88,7 @@ static bool is_secret(const char *parameter)
            strncmp(parameter, key, sizeof(key) - 1) == 0;
 }
 
-/* Without the values of tokens and session keys. */
+/* Redacts the values of tokens and session keys. */
 static void add_target(struct buf *out, const char *target)
 {
     for (const char *at = target; *at; at++) {

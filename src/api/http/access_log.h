@@ -12,28 +12,28 @@
 #include "lib/base/time.h"
 
 #define ACCESS_CLIENT_SIZE 48          /* an address as text */
-#define ACCESS_LOG_MAX     (64u << 20) /* bytes of a file: half a million lines, two files */
+#define ACCESS_LOG_MAX     (64u << 20) /* per file: about half a million lines */
 
 struct access {
     const char *client, *method, *target;
     unsigned status;
-    size_t bytes; /* of the answer's body */
-    bool token;   /* it came with one */
+    size_t bytes; /* of the response body */
+    bool token;   /* the request carried a token */
     kith_time took_us;
 };
 
 struct access_log;
 
-/* NULL with the reason in *why. */
+/* Returns NULL with the reason in *why. */
 struct access_log *access_log_open(const char *path, struct buf *why);
-void access_log_close(struct access_log *l); /* may be given NULL */
-/* The path is opened once more; where it cannot be, lines go on into the former file. May be given NULL. */
+void access_log_close(struct access_log *l); /* accepts NULL */
+/* Reopens the path. If that fails, logging continues to the previous file. Accepts NULL. */
 void access_log_reopen(struct access_log *l);
 
 void access_log_add(struct access_log *l, const struct access *a);
-void access_log_flush(struct access_log *l); /* may be given NULL */
+void access_log_flush(struct access_log *l); /* accepts NULL */
 
-/* The line, for tests too. */
+/* Formats one line. Exported for tests. */
 void access_log_line(struct buf *out, const struct access *a, int64_t wall_s);
 
 #endif

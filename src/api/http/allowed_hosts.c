@@ -14,11 +14,11 @@
 #include <strings.h>
 #include <unistd.h>
 
-#define NAME_MAX_BYTES 254 /* with NUL; of DNS */
+#define NAME_MAX_BYTES 254 /* longest DNS name, plus NUL */
 
 struct allowed_hosts {
     const struct allowed_hosts_config *config;
-    struct buf own; /* names of this host, each with its NUL */
+    struct buf own; /* this host's names, as consecutive NUL-terminated strings */
 };
 
 /* ---- this host's own names ---- */
@@ -37,7 +37,7 @@ static bool is_called(const struct hostent *e, const char *name)
     return is;
 }
 
-/* "127.0.1.1 web1.example.com web1" is how a host learns its whole name. */
+/* A line such as "127.0.1.1 web1.example.com web1" in /etc/hosts gives the host's FQDN. */
 static void add_from_file(struct allowed_hosts *a, const char *name)
 {
     struct hostent *e;
@@ -90,9 +90,9 @@ void allowed_hosts_free(struct allowed_hosts *a)
     mem_free(a);
 }
 
-/* ---- a request's ---- */
+/* ---- checking a request ---- */
 
-/* Without port, brackets, and the dot of a complete name. False: too long for one. */
+/* Strips the port, brackets and a trailing dot. Returns false if the result is empty or too long. */
 static bool bare_name(char ret[NAME_MAX_BYTES], const char *host)
 {
     const char *end = host[0] == '[' ? strchr(host, ']') : strrchr(host, ':');

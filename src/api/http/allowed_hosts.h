@@ -15,21 +15,21 @@
 struct tls;
 
 struct allowed_hosts_config { /* borrowed until allowed_hosts_free() */
-    const char *const *names; /* that were given, this host's name in the cluster among them */
+    const char *const *names; /* configured names, including this host's name in the cluster */
     size_t names_n;
-    const char *const *domains; /* of DNS */
+    const char *const *domains; /* domains that Kith serves by DNS */
     size_t domains_n;
     struct tls *tls; /* NULL: there is no certificate */
 };
 
 struct allowed_hosts;
 
-/* Reads the system's name of this host, its further names in /etc/hosts, and the domains that short names are looked up
- * in (resolv.conf). Asks no server. */
+/* Reads the system's host name, its aliases in /etc/hosts, and the search domains in resolv.conf. Makes no DNS
+ * query. */
 struct allowed_hosts *allowed_hosts_new(const struct allowed_hosts_config *config);
-void allowed_hosts_free(struct allowed_hosts *a); /* may be given NULL */
+void allowed_hosts_free(struct allowed_hosts *a); /* accepts NULL */
 
-/* `host`: the header's value, NAME or NAME:PORT. The port does not count: behind a proxy or NAT it is another one. */
+/* `host` is the header's value, NAME or NAME:PORT. The port is ignored, because a proxy or NAT may change it. */
 bool allowed_hosts_has(const struct allowed_hosts *a, const char *host);
 
 #endif

@@ -1,4 +1,4 @@
-/* What every handler writes an answer with (exchange.h). */
+/* Helpers with which handlers set the response (exchange.h). */
 #include "api/http/exchange.h"
 
 #include "core/wire/text.h"

@@ -7,12 +7,12 @@
  */
 #include "lib/base/buf.h"
 
-#define API_TOKEN_FILE  "http.token" /* in the data folder */
-#define API_TOKEN_BYTES 32           /* random ones, in hexadecimal */
+#define API_TOKEN_FILE  "http.token" /* in the data directory */
+#define API_TOKEN_BYTES 32           /* random bytes, written in hexadecimal */
 #define API_TOKEN_MIN   16u
 #define API_TOKEN_MAX   1024u
 
-/* Reads it, or makes it. 0, or 1 with the reason in *why. */
+/* Reads the token, creating it if the file is absent. Returns 0, or 1 with the reason in *why. */
 int api_token_open(const char *folder, struct buf *ret, struct buf *why);
 
 #endif

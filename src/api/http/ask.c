@@ -11,10 +11,10 @@
 
 struct ask {
     void *socket;
-    struct envelope envelope; /* what all frames have in common */
+    struct envelope envelope; /* template for all frames */
     struct buf frame;         /* scratch */
-    bool sent;                /* since ask_sent() */
-    zmq_msg_t answer;         /* the last one */
+    bool sent;                /* since the last peer_rpc_has_sent() */
+    zmq_msg_t answer;         /* the last message received */
 };
 
 struct ask *ask_new(void *context)
@@ -85,7 +85,7 @@ bool ask_sent(struct ask *a)
     return sent;
 }
 
-/* The next message of one part; others are none of the peer's. */
+/* The peer sends only single-part messages, so parts with the MORE flag are skipped. */
 static bool receive(struct ask *a)
 {
     while (zmq_msg_recv(&a->answer, a->socket, ZMQ_DONTWAIT) >= 0) {

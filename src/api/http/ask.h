@@ -12,27 +12,27 @@
 
 struct ask;
 
-/* `context`: transport_context(), until ask_free(). */
+/* `context` is transport_context(), and must stay valid until peer_rpc_free(). */
 struct ask *ask_new(void *context);
 void ask_free(struct ask *a);
 
-void *ask_socket(const struct ask *a); /* readable when there is an answer */
+void *ask_socket(const struct ask *a); /* readable when a reply is available */
 
-/* The number of the question; 0: the peer takes no more now. */
+/* Returns the request's number, or 0 if the peer's queue is full. */
 uint64_t ask_send(struct ask *a, enum wire_kind kind, struct bytes payload, kith_time within_us);
-/* The same as a part of a trace. */
+/* Like peer_rpc_send(), with a trace id. */
 uint64_t ask_send_traced(struct ask *a, enum wire_kind kind, struct bytes payload,
                          kith_time within_us, const struct ulid *trace);
 
-/* Whether something was sent since this was asked last: then the socket has to be looked at (daemon/pollset.h). */
+/* True if anything was sent since the last call. The caller must then recheck the socket (daemon/pollset.h). */
 bool ask_sent(struct ask *a);
 
-struct ask_answer { /* borrowed until the next call */
+struct ask_answer { /* borrowed until the next peer_rpc_receive() */
     uint64_t number;
     enum wire_kind kind;
     struct bytes payload;
 };
 
-bool ask_receive(struct ask *a, struct ask_answer *ret); /* false: none is there */
+bool ask_receive(struct ask *a, struct ask_answer *ret); /* false if there is no reply */
 
 #endif

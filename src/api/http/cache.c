@@ -1,6 +1,6 @@
 #include "api/http/cache.h"
 
-/* FNV-1a: a dozen nanoseconds for what is asked, and whoever makes two collide only hurts himself. */
+/* FNV-1a takes about a dozen nanoseconds here, and a deliberate collision only causes cache misses. */
 unsigned cache_place(struct bytes asked)
 {
     uint32_t h = 2166136261u;
@@ -38,7 +38,7 @@ void cache_put(struct cache *c, struct bytes asked, uint64_t index, const char *
     c->bytes += body.len - e->body.len;
     buf_reset(&e->asked);
     buf_append(&e->asked, asked.data, asked.len);
-    buf_deinit(&e->body); /* what it had room for is not counted */
+    buf_deinit(&e->body); /* free it, because spare capacity is not counted in c->bytes */
     buf_append(&e->body, body.data, body.len);
     e->index = index;
     e->type = type;

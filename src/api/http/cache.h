@@ -12,28 +12,30 @@
 
 #define CACHE_SLOTS 256u
 #define CACHE_BYTES_MAX                                                                            \
-    (16u << 20) /* of bodies; 14,000 endpoints at once: those are dearest to write again */
+    (16u                                                                                           \
+     << 20) /* Total size of the bodies. It fits a list of 14,000 endpoints, since large responses cost the most to rebuild. */
 
-struct cache_entry { /* empty when nothing was asked */
+struct cache_entry { /* unused if `target` is empty */
     struct buf asked, body;
     uint64_t index;
     const char *type;
 };
 
-struct cache { /* a zeroed one is valid and empty */
+struct cache { /* zero-initialize */
     struct cache_entry entries[CACHE_SLOTS];
     size_t bytes; /* of all bodies */
 };
 
 void cache_deinit(struct cache *c);
 
-/* The place of what is asked, below CACHE_SLOTS. */
+/* Returns the slot of a request target, below CACHE_SLOTS. */
 unsigned cache_place(struct bytes asked);
 
-/* NULL: it is not there. Borrowed until the next put. */
+/* Returns NULL on a miss. The entry is borrowed until the next put. */
 const struct cache_entry *cache_find(const struct cache *c, struct bytes asked, uint64_t index);
 
-/* Copies it in, in place of another; a larger one is left out. `type` is static. */
+/* Copies the body into its slot, replacing the previous entry. Ignores a body above CACHE_BYTES_MAX. `type` must be
+ * static. */
 void cache_put(struct cache *c, struct bytes asked, uint64_t index, const char *type,
                struct bytes body);
 

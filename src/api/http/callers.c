@@ -29,7 +29,7 @@ void callers_deinit(struct callers *c)
 
 /* ---- hosts ---- */
 
-/* Its address alone. False: it is none of the internet. */
+/* Builds the key from the address without its port. Returns false unless it is IPv4 or IPv6. */
 static bool key_of(struct caller_host *ret, const struct sockaddr *from)
 {
     const void *address = NULL;
@@ -98,7 +98,7 @@ void callers_idle(struct callers *c, struct caller *one, kith_time now_us)
 static void send_away(struct callers *c, struct caller *one)
 {
     shutdown(one->fd, SHUT_RDWR);
-    callers_busy(c, one); /* once is enough */
+    callers_busy(c, one); /* leave the idle list, so that it is evicted only once */
     c->sent_away++;
 }
 
@@ -134,7 +134,7 @@ void callers_remove(struct callers *c, struct caller *one)
     mem_free(one);
 }
 
-/* Nothing comes any more from whoever has closed his side; that this one is told so makes epoll speak of it again. */
+/* A half-closed client sends nothing more. Shutting down the read side makes epoll report the socket again. */
 static void look_at(const struct caller *one)
 {
     struct pollfd side = {.fd = one->fd, .events = POLLRDHUP};

@@ -37,9 +37,9 @@ void exchange_deinit(struct exchange *x)
     arena_deinit(&x->mem);
 }
 
-/* ---- what the client has already ---- */
+/* ---- ETags and formatting ---- */
 
-/* FNV-1a, as in cache.c: nothing hangs on it but what one client is told about its own answers. */
+/* FNV-1a is enough: the hash is only compared with the same client's earlier responses. */
 static uint64_t hash_of(struct bytes body)
 {
     uint64_t h = UINT64_C(14695981039346656037);
@@ -49,7 +49,7 @@ static uint64_t hash_of(struct bytes body)
     return h ? h : 1;
 }
 
-/* Any of the tags that it brought, weak ones too. */
+/* True if If-None-Match lists the tag, weak or strong. */
 static bool is_known(struct bytes known, uint64_t tag)
 {
     char text[24];
@@ -58,9 +58,9 @@ static bool is_known(struct bytes known, uint64_t tag)
     return known.len > 0 && memmem(known.data, known.len, text, (size_t)len) != NULL;
 }
 
-#define PRETTY_MAX (1u << 20) /* bytes; a longer answer stays as it is */
+#define PRETTY_MAX (1u << 20) /* bytes; a larger response is not reformatted */
 
-/* With line breaks, for people, as Consul does it for `pretty`. */
+/* Implements Consul's `pretty` parameter. */
 static void indent(struct exchange *x)
 {
     struct buf *body = &x->answer.body;
@@ -87,7 +87,7 @@ static void finish(struct exchange *x)
     if (!x->tagged || x->state != EXCHANGE_READY || a->status != 200 ||
         (x->method != METHOD_GET && x->match.route->effect != ROUTE_READS))
         return;
-    /* A browser asks with the tag that it got before it signed in as somebody who sees other things. */
+    /* Filtered responses use a hash, because a browser keeps its ETags after signing in with other permissions. */
     if (!a->tag)
         a->tag = a->about && !a->fleeting && !a->filtered ? a->index : hash_of(buf_bytes(&a->body));
     if (!is_known(x->known, a->tag))
@@ -97,9 +97,10 @@ static void finish(struct exchange *x)
     buf_reset(&a->body);
 }
 
-/* ---- the way of a request ---- */
+/* ---- dispatch ---- */
 
-/* What was made is an answer about its resource at this index, and is kept for as long as that is so. */
+/* Replaces an invalid body by an error. Otherwise sets the response's index, and caches a finished body if the
+ * resource is still at that index. */
 static void settle(struct exchange *x, uint64_t index)
 {
     if (x->hub->directory.torn) {
@@ -125,7 +126,7 @@ static void settle(struct exchange *x, uint64_t index)
     cache_put(&x->hub->cache, x->raw, x->answer.index, x->answer.type, buf_bytes(&x->answer.body));
 }
 
-/* False: his token is no longer good, and the answer says so. */
+/* Returns false after setting an error response if the token is no longer valid. */
 static bool enter(struct exchange *x)
 {
     enum bearer_problem problem = http_auth_enter(x);
@@ -196,9 +197,9 @@ void exchange_begin(struct exchange *x, const struct route_table *const *tables,
     finish(x);
 }
 
-/* ---- long answers ---- */
+/* ---- long responses ---- */
 
-/* Its services until the slice is full. False: there are no more. */
+/* Writes services until the slice is full. Returns false at the end of the list. */
 static bool write_services(struct exchange *x)
 {
     struct directory *d = &x->hub->directory;
@@ -243,9 +244,9 @@ void exchange_write(struct exchange *x, const struct ulid *node, exchange_each *
     write_slice(x);
 }
 
-/* ---- the way of a request, once more ---- */
+/* ---- resuming ---- */
 
-/* Whoever has registered something, or said how it does, finds that here from his next request on. */
+/* Read-your-writes: a client's next request must see the registration or check status that it just sent. */
 static void wait_until_told(struct exchange *x)
 {
     struct directory *d = &x->hub->directory;
@@ -303,7 +304,7 @@ static bool wait_span(struct exchange *x, kith_time *ret)
     return true;
 }
 
-/* The same was asked before, and nothing has changed since. */
+/* Returns false on a cache miss, or if the client's view is filtered by permission. */
 static bool answer_kept(struct exchange *x, const struct resource *r)
 {
     const struct cache_entry *e = cache_find(&x->hub->cache, x->raw, r->index);
@@ -367,7 +368,7 @@ int exchange_waits(struct exchange *x)
     return 0;
 }
 
-/* The answer is none yet that was waited for: it is asked for once more in a while. */
+/* Schedules another poll if the response is unchanged or unsettled. */
 static void ask_again(struct exchange *x)
 {
     kith_time apart_us = EXCHANGE_AGAIN_US + x->hub->again * EXCHANGE_AGAIN_FOR_US;
@@ -386,7 +387,7 @@ static void ask_again(struct exchange *x)
     x->until_us = kith_time_min(x->hub->now_us + apart_us, x->again_us);
 }
 
-/* ---- asking the peer ---- */
+/* ---- calling the peer ---- */
 
 void exchange_ask(struct exchange *x, enum wire_kind kind, struct buf question,
                   exchange_answered *answered)
@@ -401,7 +402,7 @@ void exchange_ask(struct exchange *x, enum wire_kind kind, struct buf question,
     x->answered = answered;
 }
 
-/* Of an answer that tells when others' questions find here what it says; 0: of any other. */
+/* For a reply to a registration, returns the number of the directory update that makes it visible. Otherwise 0. */
 static uint64_t told_by(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
     struct registered_endpoints many;
@@ -422,7 +423,7 @@ static void take(struct exchange *x, enum wire_kind kind, struct bytes payload)
     struct buf sifted = {0};
 
     x->told = told > x->told ? told : x->told;
-    /* A change is done by now, whatever has become of his token. */
+    /* The change has already been applied, so report it even if the token has become invalid. */
     if (x->match.route->effect == ROUTE_CHANGES && kind == WIRE_DONE) {
         x->answered(x, kind, payload);
     } else if (enter(x)) {

@@ -3,14 +3,15 @@
 /*
  * One request and its response, as handlers see them. A handler does one of three things: it fills in the response; it
  * waits for a resource to change (exchange_blocks()) and is then called again; or it sends a request to the peer
- * (exchange_ask()), and another function turns the result into the response. A handler never blocks, and keeps all its
- * state in the exchange.
+ * (exchange_call()), and a callback turns the reply into the response. A handler never blocks, and keeps all its state
+ * in the exchange.
  *
  * http_auth.h authorizes requests.
  *
  * Below /api the response to a GET has an ETag: its index if it has one, otherwise a hash of its body. A matching
- * If-None-Match gets 304. Responses from the peer have no index and no change notification, so exchange_waits() polls
- * the peer every EXCHANGE_AGAIN_US, and less often as more clients wait, up to EXCHANGE_AGAIN_MAX.
+ * If-None-Match gets 304. Replies from the peer have no index and no change notification, so exchange_enable_polling()
+ * polls the peer every EXCHANGE_POLL_US, and less often as more clients wait. At most EXCHANGE_POLLERS_MAX clients may
+ * wait this way.
  *
  * Errors have one shape: {"error": {"code": "not_found", "text": "..."}}. Consul's routes return only the text, as
  * Consul's agent does.
@@ -24,20 +25,23 @@
 #include "core/wire/wire.h"
 #include "daemon/times.h"
 
-#define EXCHANGE_WAIT_US     (5 * KITH_MIN) /* for a change, when the client does not say; as Consul */
-#define EXCHANGE_WAIT_MAX_US (10 * KITH_MIN) /* no client is waited for longer, gone or not */
-#define EXCHANGE_CATCH_UP_US KITH_SEC        /* for what was changed to be read here */
-#define EXCHANGE_ASK_US      (10 * KITH_SEC) /* for the peer's answer: a write waits for the disk */
+#define EXCHANGE_WAIT_US (5 * KITH_MIN) /* default wait of a blocking query, as in Consul */
+/* Also bounds the wait for a client that has vanished. */
+#define EXCHANGE_WAIT_MAX_US (10 * KITH_MIN)
+#define EXCHANGE_CATCH_UP_US KITH_SEC /* longest wait for a write to become readable on this host */
+/* Timeout for the peer's reply; a write waits for the disk. */
+#define EXCHANGE_ASK_US (10 * KITH_SEC)
 
 #define EXCHANGE_AGAIN_US (250 * KITH_MS)
 #define EXCHANGE_AGAIN_FOR_US                                                                      \
-    (20 * KITH_MS) /* the later for each that waits so: 50 questions a second */
+    (20 *                                                                                          \
+     KITH_MS) /* Added to the interval for each polling exchange, which keeps the total near 50 requests per second. */
 #define EXCHANGE_AGAIN_MAX 64u
 
-/* A long answer is written so far at a time, below a millisecond: then others are served. */
+/* Limits of one slice of a long response. A slice takes under a millisecond; then other clients are served. */
 #define EXCHANGE_SLICE_BYTES    (64u << 10)
 #define EXCHANGE_SLICE_SERVICES 128u
-#define EXCHANGE_APART_US       100 /* whoever waits to write looks so much later for each that does */
+#define EXCHANGE_APART_US       100 /* retry delay of a queued long response, times hub.writing */
 
 #define HUB_CLASSES 6
 
@@ -48,69 +52,72 @@ struct held;
 struct issuer_cache;
 struct worker;
 
-struct hub { /* what all exchanges share; the HTTP thread's */
+struct hub { /* state shared by all exchanges; owned by the HTTP thread */
     struct directory directory;
     struct key_cache key_cache;
     struct event_list events;
     struct cache cache;
     struct held *held;                /* the lookup file (client/libkith/held.h) */
-    struct messages *messages;        /* streams of them (messages.h) */
-    struct happenings *happenings;    /* what happens (event_feed.h) */
-    struct rolebook rolebook;         /* as the peer tells it */
-    struct resource roles;            /* changes with it */
-    struct token_bucket logins;       /* ID tokens that may be checked */
-    struct issuer_cache *issuers;     /* their current keys (issuer_cache.h) */
-    bool rolebook_due;                /* it has not told all of it yet */
-    struct authority_subject subject; /* of the exchange that is looked at (http_auth.h) */
-    struct token_bucket told;         /* of the refusals that the peer hears of */
-    uint64_t untold;                  /* those since the last one that it did not */
-    void (*tell)(void *arg, enum wire_kind kind, struct bytes payload); /* it does not answer */
+    struct messages *messages;        /* topic subscriptions of clients (messages.h) */
+    struct happenings *happenings;    /* cluster events (event_feed.h) */
+    struct rolebook rolebook;         /* copy of the roles and tokens, updated by the peer */
+    struct resource roles;            /* changes whenever the rolebook does */
+    struct token_bucket logins;       /* rate limit for logins */
+    struct issuer_cache *issuers;     /* signing keys of OIDC issuers (issuer_cache.h) */
+    bool rolebook_due;                /* the initial copy is still incomplete */
+    struct authority_subject subject; /* identity of the exchange being handled (http_auth.h) */
+    struct token_bucket told;         /* rate limit for reporting denials to the peer */
+    uint64_t untold;                  /* denials skipped since the last report */
+    void (*tell)(void *arg, enum wire_kind kind, struct bytes payload); /* one-way message */
     struct ulid self, cluster;
     const char *name;    /* of this host */
-    const char *address; /* ADDR:PORT that is listened on first */
+    const char *address; /* ADDR:PORT of the first listener */
     const char *version;
-    const char *datacenter; /* as Consul's clients call the cluster */
-    struct bytes token;     /* of who may do everything; empty: everybody may (--insecure) */
-    kith_time now_us;       /* monotonic, of this turn */
-    kith_time (*age_us)(void *arg); /* since the peer's thread last said that all is so */
-    /* Opens the access log anew and reads the certificate again. 0, or 1: the former one stays, and *why says so. */
+    const char *datacenter; /* the cluster's name for Consul's clients */
+    struct bytes token;     /* the host token; empty with --insecure, where none is needed */
+    kith_time now_us;       /* monotonic time of the current loop iteration */
+    kith_time (*age_us)(void *arg); /* time since the peer thread last confirmed the lookup file */
+    /* Reopens the access log and reloads the certificate. On failure, keeps the previous certificate and returns 1
+     * with the reason in *why. */
     int (*reload)(void *arg, struct buf *why);
     void *arg;
-    uint64_t requests[HUB_CLASSES];   /* by the status' first digit; these are for /metrics */
-    uint64_t answered;                /* all of them; other threads read it */
-    uint64_t blocked, woken, refused; /* that waited for a change, saw it, were too many to wait */
-    struct times times;               /* of those that did not wait for a change */
-    void (*more_metrics)(void *arg,
-                         struct buf *out); /* what others tell of themselves; NULL: none */
+    uint64_t requests[HUB_CLASSES]; /* counters for /metrics, by the first digit of the status */
+    uint64_t answered;              /* all completed requests; read by other threads */
+    /* Blocking queries: parked, woken by a change, over the limit. */
+    uint64_t blocked, woken, refused;
+    struct times times; /* latency of requests that did not block */
+    /* Appends the metrics of other threads; may be NULL. */
+    void (*more_metrics)(void *arg, struct buf *out);
     void *more_arg;
     uint32_t connections, parked;
-    uint64_t sent_away;            /* connections that were too many, or idle for too long */
-    uint32_t again;                /* exchanges that wait for the peer to answer something else */
-    uint32_t writing;              /* exchanges with a long answer that is not written whole */
-    const struct exchange *writer; /* of these, the one whose turn it is; NULL: nobody's */
+    uint64_t sent_away;            /* connections rejected, evicted or timed out while idle */
+    uint32_t again;                /* exchanges parked until their next poll of the peer */
+    uint32_t writing;              /* exchanges with an unfinished long response */
+    const struct exchange *writer; /* the one among them that may write now, or NULL */
 };
 
 enum exchange_state {
-    EXCHANGE_READY,     /* answer as it stands */
-    EXCHANGE_PARKED,    /* waits for a change of a resource */
+    EXCHANGE_READY,     /* the response can be sent */
+    EXCHANGE_PARKED,    /* waits for a resource to change, or for until_us */
     EXCHANGE_ASKING,    /* waits for the peer */
-    EXCHANGE_STREAMING, /* tells of changes until its end: x->stream */
-    EXCHANGE_WRITING,   /* goes on with its answer when others were served */
+    EXCHANGE_STREAMING, /* sends x->stream until it ends */
+    EXCHANGE_WRITING,   /* yields between the slices of a long response */
 };
 
-enum exchange_as { EXCHANGE_GUEST, EXCHANGE_OWNER, EXCHANGE_HOLDER }; /* who asks: http_auth.h */
+/* The client has no valid token, the host token, or an API token: see http_auth.h. */
+enum exchange_as { EXCHANGE_GUEST, EXCHANGE_OWNER, EXCHANGE_HOLDER };
 
 struct exchange;
 struct http_stream;
-/* The peer's answer: a message of this kind; `failed` is answered before. */
+/* Handles the peer's reply. Not called for WIRE_FAILED or a timeout, which become error responses. */
 typedef void exchange_answered(struct exchange *x, enum wire_kind kind, struct bytes payload);
 
 struct http_stream_message;
-/* Appends what a stream's client is told of a message: perhaps nothing. */
+/* Formats a stream message for the client. May append nothing. */
 typedef void exchange_tells(struct exchange *x, const struct http_stream_message *m,
                             struct buf *out);
 
-/* Appends what the answer says of a service. */
+/* Appends one service's part of a long response. */
 typedef void exchange_each(struct exchange *x, const struct dir_service *s);
 
 struct answer_header {
@@ -119,22 +126,23 @@ struct answer_header {
 
 struct answer {
     unsigned status;
-    const char *type;                    /* static; the content's */
-    const char *allow, *retry;           /* headers, NULL: none; in the exchange's mem */
-    const char *next;                    /* X-Kith-Cursor: where the next page begins; likewise */
+    const char *type; /* Content-Type; static */
+    /* Allow and Retry-After, or NULL; static or in the exchange's arena. */
+    const char *allow, *retry;
+    const char *next;                    /* X-Kith-Cursor, the start of the next page; likewise */
     const char *cookie;                  /* Set-Cookie; likewise */
-    const struct answer_header *headers; /* static, further ones; NULL is the name of the last */
-    struct bytes standing;               /* static, the content in place of `body`; or empty */
-    bool filtered;                       /* who asks may not see all of it */
-    bool last;                           /* the connection ends with it */
+    const struct answer_header *headers; /* static extra headers, terminated by a NULL name */
+    struct bytes standing;               /* sent instead of `body` unless empty */
+    bool filtered;                       /* items were omitted for lack of permission */
+    bool last;                           /* send "Connection: close" */
     uint64_t tag;                        /* ETag; 0: none */
     struct buf body;
-    /* Its index goes with the answer; NULL: none. While the peer is asked it may go: then it only says that `index` is
-     * one. */
+    /* The resource whose index is sent with the response, or NULL. It may be freed while the exchange waits for the
+     * peer; the pointer then only indicates that `index` is valid. */
     const struct resource *about;
-    bool
-        fleeting; /* it can change while the index does not, so it is not kept; or it is a kept one */
-    bool lasting; /* it stays the same until the index changes: what was kept, or is kept now */
+    /* Do not cache the body: it can differ at the same index, or it came from the cache. */
+    bool fleeting;
+    bool lasting; /* constant until the index changes: read from or stored in the cache */
     uint64_t index;
 };
 
@@ -142,99 +150,102 @@ struct exchange {
     struct hub *hub;
     struct arena mem; /* lives as long as the exchange */
     unsigned method;
-    struct bytes raw; /* target, as it came */
+    struct bytes raw; /* unparsed request target */
     struct target target;
     struct route_match match;
     struct buf body;               /* of the request */
-    struct bytes token;            /* that it came with; empty: none */
-    struct ulid trace;             /* the trace id of its traceparent; zero: none */
-    const struct sockaddr *client; /* its address; NULL: not known */
+    struct bytes token;            /* from the headers; empty: none */
+    struct ulid trace;             /* trace id from the traceparent header; zero: none */
+    const struct sockaddr *client; /* NULL if unknown */
     enum exchange_as as;
-    struct key32 holder;         /* the hash of his token */
-    enum bearer_problem problem; /* with the token that it came with */
-    bool stray;                  /* that is neither known nor one of Kith's */
-    bool unsifted;               /* the peer's answer is for the handler, and not shown as it is */
-    bool from_here;              /* from a process of this host */
-    bool secure;                 /* by TLS */
-    bool upgrades;               /* it asks for a WebSocket */
-    bool from_page;              /* a browser says that a page of another site asks */
-    bool consul;                 /* below /v1: errors as Consul's */
-    bool tagged;                 /* below /api and /ui: its answers have an ETag */
-    struct bytes session;        /* of a browser that has signed in (session.h); empty: none */
-    struct bytes session_key;    /* from its header; empty: none */
-    struct bytes stranger;   /* Host: a name that this server does not answer to; empty: it does */
-    struct bytes known;      /* If-None-Match; empty: none */
-    struct bytes last_event; /* Last-Event-ID; empty: none */
-    bool gone;               /* its client has gone: nobody waits any more */
+    struct key32 holder;         /* hash of the API token */
+    enum bearer_problem problem; /* why the token is invalid */
+    bool stray;                  /* the token is unknown and lacks Kith's prefix */
+    bool unsifted;  /* do not filter the peer's reply by permission: only the handler sees it */
+    bool from_here; /* the client is on this host */
+    bool secure;    /* over TLS */
+    bool upgrades;  /* requests a WebSocket upgrade */
+    bool from_page; /* the browser marked the request as cross-site */
+    bool consul;    /* below /v1: use Consul's error format */
+    bool tagged;    /* below /api and /ui */
+    struct bytes session;     /* session cookie (session.h); empty: none */
+    struct bytes session_key; /* from SESSION_KEY_HEADER; empty: none */
+    struct bytes stranger;    /* the Host header if allowed_hosts.h rejects it, otherwise empty */
+    struct bytes known;       /* empty: none */
+    struct bytes last_event;  /* Last-Event-ID; empty: none */
+    bool gone;                /* the client has disconnected */
     struct answer answer;
 
     enum exchange_state state;
     struct watcher watcher;
-    bool waited; /* it has waited for a change, or until its time was over */
-    uint64_t
-        catches_up; /* the answer is there, and waits until the key cache has been told so much; 0: it does not */
-    kith_time until_us;         /* of waiting or asking */
-    kith_time within_us;        /* the peer is to answer; 0: EXCHANGE_ASK_US */
-    kith_time again_us;         /* until when the peer is asked again; 0: it is asked once */
-    bool again;                 /* it waits to ask again */
+    bool waited; /* the handler was resumed after a change or a timeout */
+    /* Hold the finished response until the key cache has applied this update number. 0: do not wait. */
+    uint64_t catches_up;
+    kith_time until_us;         /* deadline of the current wait */
+    kith_time within_us;        /* for the peer's reply; 0: EXCHANGE_CALL_US */
+    kith_time again_us;         /* 0: call the peer only once */
+    bool again;                 /* parked until the next poll */
     struct http_stream *stream; /* http_stream.h */
-    exchange_tells *tells; /* of a stream in plain text; NULL: it is one of server-sent events */
-    bool spoiled;   /* a part of the answer took too long to be made: a filter of the client's */
-    bool unsettled; /* the answer is one that will change: it is waited for without an index, too */
-    enum wire_kind ask; /* the question, encoded in `question` */
+    exchange_tells *tells;      /* for a plain-text stream; NULL: server-sent events */
+    bool spoiled;   /* the client's filter exceeded its step limit, so the body is invalid */
+    bool unsettled; /* the result is not final: keep polling even without an `index` parameter */
+    enum wire_kind ask; /* kind of the message in `call`, the encoded request to the peer */
     struct buf question;
     exchange_answered *answered;
-    uint64_t told; /* the answer waits until the directory has been told so much; 0: it does not */
-    void *work;    /* a handler's own, between the peer's answers or slices; in mem */
-    struct worker *worker; /* worker.h; NULL: it has none */
-    exchange_each *each;   /* of a long answer that is not written whole; NULL: it is none */
-    const struct ulid *on; /* its services are those on this node; NULL: all */
-    struct bytes at;       /* its last service that is written; in mem */
-    char closes;           /* its last byte */
+    uint64_t told;         /* like key_cache_seq, for the directory */
+    void *work;            /* the handler's state across replies or slices; in mem */
+    struct worker *worker; /* see worker.h; may be NULL */
+    exchange_each *each;   /* non-NULL while a long response is unfinished */
+    const struct ulid *on; /* list only services on this node; NULL: all */
+    struct bytes at;       /* last service written; in mem */
+    char closes;           /* closes the long response */
 };
 
 void exchange_deinit(struct exchange *x);
 
-/* The target (borrowed as long as the exchange) is read and the route found; both may fail, and then the answer says
- * so. The handler is called. */
+/* Parses the target, authorizes the request and calls the route's handler. Any failure sets an error response. `raw`
+ * must outlive the exchange. */
 void exchange_begin(struct exchange *x, const struct route_table *const *tables, struct bytes raw);
-/* What it waited for has changed, or its time is over: the handler is called again. */
+/* Continues a waiting exchange after a change or its deadline. */
 void exchange_resume(struct exchange *x);
-/* The peer answered; or it did not in time (payload of no length, kind 0). */
+/* Delivers the peer's reply. Kind 0 with an empty payload means a timeout. */
 void exchange_take(struct exchange *x, enum wire_kind kind, struct bytes payload);
 
 /* ---- for handlers ---- */
 
-/* The answer is about this resource. True: the client knows this state of it, and wants to wait for the next one
- * (parameters index and wait); the handler returns, and is called again. The answer may also be there by then: an
- * error, or one that was kept (cache.h). */
+/* Implements blocking queries (the parameters `index` and `wait`) on resource `r`. If this returns true, the handler
+ * must return. Then either the exchange is parked and the handler will be called again, or the response is already
+ * set, to an error or a cached body (cache.h). */
 bool exchange_blocks(struct exchange *x, struct resource *r);
 
-/* What the peer will answer is waited for, as long as `wait` says: until it is another than at `index`, which is its
- * tag; and while the function that makes the answer sets x->unsettled. 0, or 1: the answer is that it cannot be. */
+/* If the request has `wait`, repeats the handler's call to the peer for that long, while the response's hash equals
+ * `index` or the reply callback sets x->unsettled. Returns 0, or 1 after setting an error response. */
 int exchange_waits(struct exchange *x);
 
-/* Asks the peer as its own socket's clients do: `question` is the encoded message, taken over. */
+/* Sends a request to the peer, like a client of its socket. Takes ownership of the encoded `payload`. */
 void exchange_ask(struct exchange *x, enum wire_kind kind, struct buf question,
                   exchange_answered *answered);
 
-/* The answer as it stands goes out when the key cache has been told so much (keys_changed.told): so that a client that
- * reads what it has just written finds it. */
+/* Read-your-writes: holds the response until the key cache has applied update `number` (keys_changed.told), for at
+ * most EXCHANGE_CATCH_UP_US. */
 void exchange_catch_up(struct exchange *x, uint64_t number);
 
-/* Long answers: goes on with the answer that has been begun, by what `each` says of each service (on a node; NULL: on
- * any) in order of name, and closes it with this bracket. Between two slices (EXCHANGE_SLICE_BYTES) others are served,
- * and the registry may change: so the answer is about each service as it was at its index or later, and is kept only
- * when nothing changed. One is written at a time: those that wait for that hold no more than their begin. What it is
- * about stays for as long as the exchange; `node` likewise. */
+/*
+ * Continues a started response in slices: calls `each` for every service on `node` (NULL: on any node) in name
+ * order, then appends `bracket`.
+ *
+ * Other clients are served between slices, and the cluster state may change. So each service appears as of the
+ * response's index or later, and the body is cached only if nothing changed. Only one long response is written at a
+ * time, so queued ones hold just their beginning. The response's resource and `node` must outlive the exchange.
+ */
 void exchange_write(struct exchange *x, const struct ulid *node, exchange_each *each, char bracket);
 
-/* An empty answer of JSON, to be written into the body. */
+/* Starts a 200 JSON response, and returns its empty body. */
 struct buf *answer_json(struct exchange *x);
 void answer_text(struct exchange *x, const char *type, const char *text);
 void answer_error(struct exchange *x, unsigned status, const char *code, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
-/* As the peer says in a `failed`. */
+/* Converts the peer's `failed` message to an error response. */
 void answer_failed(struct exchange *x, struct bytes payload);
 
 #endif

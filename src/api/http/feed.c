@@ -6,7 +6,7 @@
 #define FEED_RENEW_US (20 * KITH_SEC)
 #define FEED_RETRY_US KITH_SEC
 #define FEED_WITHIN   (10 * KITH_SEC)
-#define FEED_TELL     64u /* messages after which the peer hears that they were taken */
+#define FEED_TELL     64u /* messages per acknowledgement */
 
 static void tell_taken(struct feed *f)
 {
@@ -21,7 +21,7 @@ static void tell_taken(struct feed *f)
     buf_deinit(&out);
 }
 
-/* False: of another subscription of this thread. */
+/* Returns false if the reply is for another subscription of this thread. */
 static bool take_renewal(struct feed *f, struct bytes payload)
 {
     struct subscribed s;

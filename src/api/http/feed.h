@@ -6,24 +6,24 @@
  */
 #include "api/http/exchange.h"
 
-#define FEED_NUMBER 1u /* of the one subscription, below those of messages.c */
+#define FEED_NUMBER 1u /* subscription number, below those of messages.c */
 
 struct ask;
 
 typedef void feed_taken(struct hub *hub, struct bytes payload);
 
-struct feed { /* with the first four filled in, it has not subscribed yet */
+struct feed { /* set the first four fields and zero the rest */
     struct hub *hub;
     struct ask *ask;
     const char *topic;
     feed_taken *taken_by;
-    uint64_t taken, told; /* messages of this subscription, and those that the peer knows to be */
-    kith_time next_us;    /* when the lease is asked for again */
+    uint64_t taken, told; /* message counts */
+    kith_time next_us;    /* when to subscribe or renew next */
 };
 
-/* Subscribes, or renews, if it is time. */
+/* Subscribes, or renews the lease, when that is due. */
 void feed_run(struct feed *f);
-/* A message of the peer. False: none for this. */
+/* Handles a message from the peer. Returns false if it is not for this subscription. */
 bool feed_take(struct feed *f, enum wire_kind kind, struct bytes payload);
 
 #endif

@@ -21,13 +21,13 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
-#define HTTP_SPACE    "default" /* the one namespace until there are more */
-#define NEVER_TOLD_US KITH_HOUR /* the age of what nobody vouches for */
+#define HTTP_SPACE    "default" /* the only namespace */
+#define NEVER_TOLD_US KITH_HOUR /* reported while the lookup file is unreadable */
 
 struct http {
     const struct http_config *config;
-    zsock_t *feed_in, *feed; /* the ends of the lookups' jobs */
-    zsock_t *keys_in, *keys; /* and of those about keys */
+    zsock_t *feed_in, *feed; /* sending and receiving end for lookup jobs */
+    zsock_t *keys_in, *keys; /* the same for key jobs */
     zactor_t *actor;
     void *context;
     struct hub hub;
@@ -44,7 +44,7 @@ struct http {
     struct server *server;
 };
 
-/* ---- life ---- */
+/* ---- setup and teardown ---- */
 
 static kith_time age_us(void *arg)
 {
@@ -57,7 +57,7 @@ static kith_time age_us(void *arg)
     return use.age_us;
 }
 
-/* Files may have been moved away or renewed. */
+/* The log may have been rotated, or the certificate renewed. */
 static int reload(void *arg, struct buf *why)
 {
     struct http *h = arg;
@@ -93,7 +93,7 @@ static int read_service(void *arg, struct bytes name, struct arena *mem, struct 
     return problem;
 }
 
-/* Never full: what does not fit would have to be told again. */
+/* No high-water mark, because a dropped update would have to be resent. */
 static zsock_t *feed_end(void)
 {
     zsock_t *end = zsock_new(ZMQ_PAIR);
@@ -261,7 +261,7 @@ static void take_rolebook(struct hub *hub, const struct effect_keys *e)
 static void take(struct http *h, const struct effect *e)
 {
     if (e->kind == EFFECT_LOOKUP) {
-        held_look(h->held); /* it may be in a file that took the place of the one before */
+        held_look(h->held); /* the lookup file may have been replaced */
         directory_tell(&h->hub.directory, &e->lookup);
     } else if (e->kind == EFFECT_KEYS) {
         take_rolebook(&h->hub, &e->keys);

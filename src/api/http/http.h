@@ -2,62 +2,62 @@
 #define KITH_HTTP_HTTP_H
 /*
  * The HTTP thread. It reads services from this host's lookup file and is notified of changes to it (directory.h), so it
- * serves reads without waiting for any other thread. Only changes and /metrics go to the peer (ask.h).
+ * serves those reads without waiting for any other thread. Changes, and queries for data that it has no copy of, go to
+ * the peer (peer_rpc.h).
  *
  * SIGHUP, which the caller has blocked in all threads, reopens the access log and reloads the certificate.
  *
  * The parts, bottom up: target, route, json, directory, key cache (pure); exchange (a request and its response),
- * stream; access_log, pass, ask, server (I/O); and this module, which connects them. The caller supplies the route
- * tables, from src/api/consul and src/api/v1.
+ * http_stream; access_log, api_token, peer_rpc, server (I/O); and this module, which connects them. The caller supplies
+ * the route tables, from src/api/consul and src/api/v1.
  */
 #include "api/http/feed.h"
 
 #include <czmq.h>
 
-#define HTTP_FEED_AT_ONCE 64 /* jobs taken in before requests get their turn again */
+#define HTTP_FEED_AT_ONCE 64 /* jobs processed before requests are served again */
 
 struct http_config {                         /* borrowed until http_stop() */
-    const struct route_table *const *routes; /* what is answered; NULL is behind the last */
-    const char *topic;                       /* that is followed */
-    feed_taken *topic_taken;                 /* its messages */
-    const char *const
-        *addresses; /* [https://]ADDR:PORT; the first is the one that is told to clients */
+    const struct route_table *const *routes; /* NULL-terminated */
+    const char *topic;                       /* to subscribe to (feed.h) */
+    feed_taken *topic_taken;
+    const char *const *addresses; /* [https://]ADDR:PORT; the first is advertised to clients */
     size_t addresses_n;
     const char *access_log;        /* path; NULL: none */
     const char *certificate, *key; /* paths (tls.h); NULL: none */
-    const char *const *names;      /* that it answers to beside others (allowed_hosts.h) */
+    const char *const *names;      /* extra names accepted in the Host header (allowed_hosts.h) */
     size_t names_n;
-    const char *const *domains; /* that are answered for by DNS */
+    const char *const *domains; /* domains that Kith serves by DNS */
     size_t domains_n;
     const char *data;    /* the data directory */
-    const char *lookups; /* folder of the lookup file, which answers are read from */
-    struct bytes token;  /* empty: everybody may do everything (--insecure) */
+    const char *lookups; /* directory of the lookup file */
+    struct bytes token;  /* the host token; empty with --insecure, where none is needed */
     struct ulid self;
     const char *name, *version;
-    const char *datacenter; /* that Consul's clients see */
-    void (*more_metrics)(void *arg,
-                         struct buf *out); /* of other threads, behind our own; NULL: none */
+    const char *datacenter; /* the cluster's name for Consul's clients */
+    /* Appends the metrics of other threads; may be NULL. */
+    void (*more_metrics)(void *arg, struct buf *out);
     void *more_arg;
 };
 
 struct http;
 
-/* Listens; nothing is answered yet. NULL with the reason in *why. */
+/* Opens the listeners; requests are served after http_start(). Returns NULL with the reason in *why. */
 struct http *http_open(const struct http_config *config, struct buf *why);
 
-/* Where the lookups' thread passes its jobs on (daemon/shell_lookups.h); http_stop() closes it, when that thread has
- * ended. */
+/* The socket to which the lookup file's writer forwards its jobs (daemon/shell_lookups.h). http_stop() closes it, so
+ * stop that thread first. */
 zsock_t *http_feed(struct http *h);
-/* Where the peer's thread passes jobs on that are about keys (daemon/loop.h); as above. */
+/* Like http_feed(), for the peer thread's jobs about keys (daemon/loop.h). */
 zsock_t *http_keys(struct http *h);
 
-/* From now on requests are answered, by a thread. `context`: daemon/net/transport.h, until http_stop(). */
+/* Starts the thread. `context` comes from daemon/net/transport.h, and must stay valid until http_stop(). */
 void http_start(struct http *h, void *context);
 
-/* Requests up to now; from any thread. */
+/* Returns the number of completed requests. Thread-safe. */
 uint64_t http_answered(const struct http *h);
 
-/* What waits is answered, with 503. May be given NULL. */
+/* Ends the waiting requests, stops the thread and frees `h`. Accepts NULL. */
 void http_stop(struct http *h);
 
 #endif

@@ -13,7 +13,7 @@
     "this needs a token, as X-Consul-Token or as a bearer token: one from `kith token create`, "   \
     "or the token of this host (http.token in the data directory of kithd)"
 
-/* ---- who it is ---- */
+/* ---- authentication ---- */
 
 bool http_auth_is_own_token(const struct exchange *x, struct bytes is)
 {
@@ -38,15 +38,15 @@ static void by_token(struct exchange *x, struct bytes token)
     }
     x->problem = bearer_hash_text(&x->holder, token, &x->hub->cluster);
     if (x->problem == BEARER_FOREIGN && ulid_is_zero(&x->hub->cluster))
-        x->problem = BEARER_UNKNOWN; /* this peer has heard of no token since it has joined */
+        x->problem = BEARER_UNKNOWN; /* the cluster id has not reached this thread yet */
     if (!x->problem)
         x->problem = look_up(x);
     x->stray = x->problem == BEARER_UNKNOWN && !bytes_starts(token, bytes_str(BEARER_PREFIX));
     x->as = x->problem ? EXCHANGE_GUEST : EXCHANGE_HOLDER;
 }
 
-/* Other ports of this host are the same site to a browser, and so are sent its cookies. One whose token is no longer
- * good is as none. */
+/* A browser also sends the cookie to other ports of this host, so the session key is required too. A session whose
+ * token has become invalid is ignored. */
 static void by_session(struct exchange *x)
 {
     struct bytes key =
@@ -97,7 +97,8 @@ static bool goes_by_roles(const struct exchange *x)
     return x->as == EXCHANGE_HOLDER || (x->as == EXCHANGE_GUEST && x->hub->rolebook.anonymous);
 }
 
-/* His roles, until another exchange is looked at; NULL: he goes by none. */
+/* Returns the client's roles, or NULL if roles do not apply to it. The result is valid until another exchange is
+ * handled. */
 static const struct authority_subject *rights_subject(struct exchange *x)
 {
     if (!goes_by_roles(x))
@@ -117,7 +118,7 @@ static struct bytes client_of(const struct exchange *x, char text[INET6_ADDRSTRL
     return bytes_str(text);
 }
 
-/* The peer's door hears of it (core/control/access/authorize.h). */
+/* Reports a denial to the peer's authorizer (core/control/access/authorize.h). */
 static void tell_peer(struct exchange *x, const struct authority_subject *who,
                       struct access_decision says)
 {
@@ -132,7 +133,7 @@ static void tell_peer(struct exchange *x, const struct authority_subject *who,
         hub->untold++;
         return;
     }
-    if (x->method == METHOD_GET) /* which stands for HEAD too */
+    if (x->method == METHOD_GET) /* route_allow() would print "GET, HEAD" */
         buf_str(&verb, "GET");
     else
         route_allow(&verb, x->method);
@@ -144,8 +145,7 @@ static void tell_peer(struct exchange *x, const struct authority_subject *who,
     says.more = hub->untold;
     says.trace = x->trace;
     hub->untold = 0;
-    if (wire_check(&access_decision_struct, &says, &err) !=
-        0) /* a name that is too long to be one */
+    if (wire_check(&access_decision_struct, &says, &err) != 0) /* the object's name is too long */
         says.needs_n = 0;
     access_decision_encode(&out, &says);
     hub->tell(hub->arg, WIRE_ACCESS_DECISION, buf_bytes(&out));
@@ -160,7 +160,7 @@ static int refuse(struct exchange *x, const char *why)
     return 1;
 }
 
-/* Consul's clients know a token that is not good by these three words. */
+/* Consul's clients recognize an invalid token by the text "ACL not found". */
 void http_auth_refuse_token(struct exchange *x, enum bearer_problem problem)
 {
     const char *why = bearer_problem_text(problem);
@@ -183,7 +183,7 @@ void http_auth_refuse_login(struct exchange *x, const char *why)
     answer_error(x, 403, "not_allowed", "%s", why);
 }
 
-/* ---- whether he may ---- */
+/* ---- authorization ---- */
 
 bool http_auth_may_sign_in(struct exchange *x)
 {
@@ -198,7 +198,7 @@ bool http_auth_may_sign_in(struct exchange *x)
     return false;
 }
 
-/* Without a token, and without a role for those who have none. */
+/* True if the request needs no token, leaving aside the role anonymous. */
 static bool is_for_guests(const struct exchange *x)
 {
     return !x->hub->token.len || (x->from_here && x->match.route->effect == ROUTE_READS);
@@ -264,7 +264,7 @@ void http_auth_leave(struct exchange *x)
     if (!d->who)
         return;
     x->answer.filtered = x->answer.filtered || d->filtered;
-    x->answer.fleeting = true; /* it is his, and not what the next one is to get */
+    x->answer.fleeting = true; /* the response is specific to this client */
     d->who = NULL;
 }
 
@@ -321,7 +321,7 @@ bool http_auth_wrap(const struct exchange *x, struct buf *out)
 
     if (by_roles && x->as == EXCHANGE_HOLDER)
         b.holder = x->holder;
-    if (b.payload.len > BEARING_PAYLOAD_MAX) /* the peer says that it cannot be read */
+    if (b.payload.len > BEARING_PAYLOAD_MAX) /* the peer rejects the empty payload */
         b.payload.len = 0;
     bearing_encode(out, &b);
     return true;

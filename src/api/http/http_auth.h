@@ -19,43 +19,45 @@
  */
 #include "api/http/exchange.h"
 
-/* The peer is told of so many refusals a second, and of more only how many they were. */
+/* Rate limit for reporting denials to the peer. Further denials are only counted. */
 #define HTTP_AUTH_TOLD_PER_SECOND 20u
 #define HTTP_AUTH_TOLD_BURST      100u
 
-/* Takes as long whatever it is. */
+/* Compares in constant time. */
 bool http_auth_is_own_token(const struct exchange *x, struct bytes is);
-/* Who it is, by what he brings. 0, or 1: the answer is that it came to somebody else. */
+/* Identifies the client by its token or cookie. Returns 0, or 1 after refusing an unauthenticated request with an
+ * unknown Host. */
 int http_auth_identify(struct exchange *x);
-/* Whether he may ask by this route at all. 0, or 1: the answer is that he may not. */
+/* Checks origin, TLS, token and request rate for the matched route. Returns 0, or 1 after setting an error response. */
 int http_auth_admit(struct exchange *x);
 
-/* Around whatever reads for him: until http_auth_leave() the directory shows what he may see. Else why his token is not
- * good any more; then nothing is to be read. */
+/* Call these around all reads for a client. In between, the directory shows only what the client may see. If the
+ * token has become invalid, the problem is returned, and nothing may be read. */
 enum bearer_problem http_auth_enter(struct exchange *x);
 void http_auth_leave(struct exchange *x);
-/* The answer is that his token is not good. */
+/* Sets a 403 response for an invalid token, and reports the denial. */
 void http_auth_refuse_token(struct exchange *x, enum bearer_problem problem);
-/* What the route needs, between these two. False: the answer is that he may not. */
+/* Checks the route's permission, between enter and leave. Returns false after setting a 403 response. */
 bool http_auth_pass_route(struct exchange *x);
 
-/* His question as the peer is to get it: in his name, in *out. False: as it is. */
+/* Wraps the request to the peer with the client's identity, in *out. Returns false if it is to be sent unwrapped. */
 bool http_auth_wrap(const struct exchange *x, struct buf *out);
 
 /* ---- for handlers ---- */
 
-/* False: the answer is that he may not. */
+/* Returns false after setting a 403 response. */
 bool http_auth_need(struct exchange *x, enum access_right right, struct access_object object);
-/* For an item of a list. False: it is to be left out, and the answer will say that something was. */
+/* Checks one item of a list. If this returns false, omit the item; the response is marked as filtered. */
 bool http_auth_show(struct exchange *x, enum access_right right, enum object_kind kind,
                     struct bytes name);
-/* What he has brought, but for a cookie. */
+/* Returns the token from the headers or the query. Cookies are not considered. */
 struct bytes http_auth_token(const struct exchange *x);
-/* Whether a secret may be taken from him where he is. False: the answer is that it may not. */
+/* Checks that credentials may be accepted on this request: same-site, and local or over TLS. Returns false after
+ * setting a 403 response. */
 bool http_auth_may_sign_in(struct exchange *x);
-/* The answer is that he gets no token. */
+/* Sets a 403 response for a failed login, and reports the denial. */
 void http_auth_refuse_login(struct exchange *x, const char *why);
-/* Of an open route: he is the holder of this token from now on, if it is good. */
+/* For an open route: authenticates the exchange with this token, if it is valid. */
 enum bearer_problem http_auth_sign_in(struct exchange *x, struct bytes token);
 
 #endif

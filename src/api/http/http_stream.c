@@ -14,22 +14,22 @@ struct follow {
 
 struct http_stream {
     struct hub *hub;
-    struct exchange *exchange; /* whose rights count; NULL: all is told */
-    uint64_t position;         /* all that changed until then has been told */
-    uint64_t whole;    /* telling all: the position that has been reached with that; 0: it is not */
-    bool begun;        /* of telling all */
-    bool told_members; /* likewise */
-    unsigned told;     /* likewise: follows */
-    struct bytes at;   /* likewise: the service told last, of all */
+    struct exchange *exchange; /* its permissions apply; NULL: unfiltered */
+    uint64_t position;         /* all changes up to this index have been sent */
+    uint64_t whole;            /* position after the snapshot in progress; 0: no snapshot */
+    bool begun;                /* this and the next three fields track the snapshot's progress */
+    bool told_members;
+    unsigned told;
+    struct bytes at; /* when following all services */
     struct arena at_mem;
     bool members, all;
-    struct watcher others; /* of the members, or of everything */
+    struct watcher others; /* watches the members, everything, the mailbox or the event feed */
     struct follow *follows;
     unsigned follows_n;
-    struct mailbox *box;           /* of a stream of messages; then nothing else is followed */
-    struct happenings *happenings; /* likewise, of what happens, and */
-    struct watcher lookups;        /* of which services change in lookups */
-    uint64_t changed;              /* of these all until this index were told */
+    struct mailbox *box;           /* set for a topic stream, which follows nothing else */
+    struct happenings *happenings; /* set for an event stream */
+    struct watcher lookups;        /* event stream: watches for changed services */
+    uint64_t changed;              /* event stream: `changed` has been sent up to this index */
     const char *end;
     bool ended;
     struct arena mem;
@@ -60,7 +60,8 @@ struct http_stream *http_stream_new(struct hub *hub, const struct bytes *names, 
     s->hub = hub;
     s->all = names_n == 0 && !members;
     s->members = members || s->all;
-    arena_reserve(&s->mem, room_of(names, names_n)); /* thousands of these wait */
+    /* Exact size, because thousands of streams may be open. */
+    arena_reserve(&s->mem, room_of(names, names_n));
     s->follows = arena_array(&s->mem, names_n, sizeof(*s->follows));
     s->follows_n = names_n;
     for (unsigned i = 0; i < names_n; i++)
@@ -186,9 +187,9 @@ static void tell_end(struct http_stream *s, struct http_stream_message *m)
     s->ended = true;
 }
 
-/* ---- all there is ---- */
+/* ---- snapshot ---- */
 
-/* Behind the one that was told last, which may have gone since. */
+/* Continues by name, because the last service sent may have been deleted since. */
 static const struct dir_name *next_name(struct http_stream *s)
 {
     const struct dir_name *n = directory_name_after(&s->hub->directory, s->at);
@@ -200,7 +201,7 @@ static const struct dir_name *next_name(struct http_stream *s)
     return n;
 }
 
-/* The next thing that is there; false: that was all. Only the last message has a position. */
+/* Returns false when the snapshot is complete. Its items have no position; only the final `whole` does. */
 static bool next_of_all(struct http_stream *s, struct http_stream_message *m)
 {
     struct directory *d = &s->hub->directory;
@@ -225,9 +226,9 @@ static bool next_of_all(struct http_stream *s, struct http_stream_message *m)
     return true;
 }
 
-/* ---- what has changed ---- */
+/* ---- changes ---- */
 
-/* Of all that changed behind the position, what changed first. */
+/* Produces the earliest change after the position. */
 static bool next_change(struct http_stream *s, struct http_stream_message *m)
 {
     struct directory *d = &s->hub->directory;
@@ -257,7 +258,7 @@ static bool next_change(struct http_stream *s, struct http_stream_message *m)
     return true;
 }
 
-/* Registered endpoints change without anything having happened that the peer keeps. */
+/* Registered endpoints can change without the peer recording an event. */
 static bool next_changed(struct http_stream *s, struct http_stream_message *m)
 {
     const struct dir_name *n = directory_changed_after(&s->hub->directory, s->changed);
@@ -274,7 +275,7 @@ static bool next_changed(struct http_stream *s, struct http_stream_message *m)
     return true;
 }
 
-/* What happened next. Whoever has a position behind which something is missing begins again. */
+/* Produces the next event, or a new `begin` if events after the client's position are no longer available. */
 static bool next_happening(struct http_stream *s, struct http_stream_message *m)
 {
     if (!s->happenings->known)
@@ -314,7 +315,7 @@ static bool next(struct http_stream *s, struct http_stream_message *m)
     return true;
 }
 
-/* What he may not see makes no message, and the next thing is looked at. */
+/* Skips items that the client may not see. */
 static bool next_allowed(struct http_stream *s, struct http_stream_message *m)
 {
     enum bearer_problem problem = s->exchange ? http_auth_enter(s->exchange) : BEARER_GOOD;
@@ -342,7 +343,7 @@ bool http_stream_next(struct http_stream *s, struct http_stream_message *m)
     d->torn = false;
     bool some = !s->end && next_allowed(s, m);
 
-    if (d->torn) { /* an empty list would say that there is nothing */
+    if (d->torn) { /* an empty list would wrongly report that there are no endpoints */
         buf_reset(&m->json);
         s->end = "the lookup file of this host cannot be read";
     }

@@ -1,27 +1,26 @@
 #ifndef KITH_HTTP_STREAM_H
 #define KITH_HTTP_STREAM_H
 /*
- * What a client follows, and the next message for it, for both server-sent events and WebSocket. Pure, except for what
- * the directory reads.
+ * Tracks what a streaming client follows and produces its next message, for both server-sent events and WebSocket.
+ * Pure, except for the directory's reads.
  *
  * A stream reports states, not individual changes: the current state of each followed service and of the member list.
- * Nothing is buffered for a slow or disconnected client. When it is ready, it receives each thing that changed since
- * its position once, in the order of their last changes. Its position is the index of the last one it received
+ * Nothing is buffered for a slow or disconnected client. When it is ready, it receives each item that changed since its
+ * position once, in the order of their last changes. Its position is the index of the last item it received
  * (directory.h).
  *
  * A client without a usable position (none, one from another host, or one older than the record of deletions) receives
- * everything: `begin`, each existing thing, and `whole`, which has a position again.
+ * a snapshot: `begin`, each existing item, and `whole`, which has a position again.
  *
  * Messages are JSON objects, each with a name:
- *     begin    {"index": 5}                              discard previous state; the full state follows
- *     service  {"index": 7, "service": "web", "endpoints": [...]}    as /api/v1/services/NAME/endpoints; [] also when
- *                                                                    it is gone
- *     members  {"index": 8, "members": [...]}            as /api/v1/members
- *     whole    {"index": 8}                              the full state has been sent
- *     happened {"position": 9, "what": ...}          as /api/v1/events, of a stream of happenings (event_feed.h), which
- *                                                    has begin and these
- *     changed  {"index": 10, "service": "web"}       in such a stream: lookups of this service have a new result
- *     end      {"text": "..."}                           why the peer ends the stream; reconnect with your position
+ *     begin     {"index": 5}                     discard previous state; a snapshot follows
+ *     service   {"index": 7, "service": "web",   as /api/v1/services/NAME/endpoints;
+ *                "endpoints": [...]}             also [] for a deleted service
+ *     members   {"index": 8, "members": [...]}   as /api/v1/members
+ *     whole     {"index": 8}                     the snapshot is complete
+ *     happened  {"position": 9, "what": ...}     in an event stream: as /api/v1/events (event_feed.h)
+ *     changed   {"index": 10, "service": "web"}  in an event stream: lookups of the service changed
+ *     end       {"text": "..."}                  why the stream ends; reconnect with your position
  */
 #include "api/http/exchange.h"
 
@@ -30,34 +29,34 @@
 struct http_stream;
 struct mailbox;
 
-/* `names`: the services that are followed, and the members if they are; no names, no members: all of everything. Names
+/* Follows the named services, and the member list if `members` is set. With neither, follows everything. The names
  * are copied. */
 struct http_stream *http_stream_new(struct hub *hub, const struct bytes *names, unsigned names_n,
                                     bool members);
-/* Of messages (messages.h), which is taken over. */
+/* Streams topic messages (messages.h). Takes ownership of the mailbox. */
 struct http_stream *http_stream_of_messages(struct hub *hub, struct mailbox *box);
-/* Of what happens: begin has the position that it goes on from, and comes again when some of it was missed. */
+/* Streams cluster events. `begin` carries the starting position, and is sent again if events were missed. */
 struct http_stream *http_stream_of_happenings(struct hub *hub);
-void http_stream_free(struct http_stream *s); /* may be NULL */
+void http_stream_free(struct http_stream *s); /* accepts NULL */
 
-/* It tells what the client of this exchange may see, and ends when his token does. */
+/* Limits the stream to what the exchange's client may see, and ends it when the client's token becomes invalid. */
 void http_stream_for(struct http_stream *s, struct exchange *x);
-/* What changed later than this is told. Without it: all is. */
+/* Sends only the changes after `position`, if it is usable, instead of starting with a snapshot. */
 void http_stream_resume(struct http_stream *s, uint64_t position);
-/* The next message is the last one. */
+/* Makes `end` the next and last message. `why` is borrowed. */
 void http_stream_end(struct http_stream *s, const char *why);
 
 struct http_stream_message {
     const char *name;
-    uint64_t position; /* 0: it has none */
+    uint64_t position; /* 0: none */
     struct buf json;   /* appended to */
 };
 
-/* False: there is nothing to tell now, or ever (http_stream_has_ended()). */
+/* Returns false if there is no message now, or the stream has ended (http_stream_has_ended()). */
 bool http_stream_next(struct http_stream *s, struct http_stream_message *ret);
 bool http_stream_has_ended(const struct http_stream *s);
 
-/* The owner is woken (directory_host.woken) when there is something again; watcher.owner is this. */
+/* Arranges a call of directory_host.woken, with `owner` in the watcher, when more messages may be available. */
 void http_stream_sleep(struct http_stream *s, void *owner);
 
 #endif

@@ -19,7 +19,7 @@ struct entry {
     bool refresh;
     struct buf keys, problem;
     json_t *metadata;
-    struct worker *fetch; /* with a struct fetch; NULL: none is running */
+    struct worker *fetch; /* its data is a struct fetch; NULL if none is running */
     kith_time started_us, fetched_us, expires_us;
 };
 
@@ -63,7 +63,7 @@ static void save_keys(struct fetch *f)
     json_decref(saved);
 }
 
-/* Saved keys count only as successors of the keys that the row has now. */
+/* Saved keys are used only if the row still has the URL and keys that it had when they were fetched. */
 static void load_keys(const struct issuer_cache *c, struct entry *e)
 {
     struct arena mem = {0};

@@ -2,12 +2,12 @@
 #define KITH_HTTP_ISSUER_CACHE_H
 /*
  * This host's copy of each issuer's metadata and signing keys. Only the HTTP thread calls it. Fetches run in a worker,
- * and only when a login asks for one, so an unused issuer costs nothing.
+ * and only when a login needs one, so an unused issuer costs nothing.
  *
- * Keys start as those of the issuer's row. If the row says `refresh`, a successful fetch replaces them all, so a key
- * that the issuer has withdrawn is no longer trusted. A failed fetch changes nothing. Fetched keys are saved in
- * FOLDER/NAME.json, so they survive a restart while the issuer is down. They are not replicated: writing the row could
- * overwrite an administrator's concurrent change.
+ * Keys start as those of the issuer's row. If the row has `refresh` set, a successful fetch replaces them all, so a key
+ * that the issuer has withdrawn is no longer trusted. A failed fetch keeps the keys. Fetched keys are saved in
+ * ISSUER_CACHE_DIR/NAME.json, so they survive a restart while the issuer is down. They are not replicated: writing the
+ * row could overwrite an administrator's concurrent change.
  */
 #include "core/wire/gen/access.h"
 #include "lib/base/time.h"
@@ -15,9 +15,9 @@
 #include <jansson.h>
 
 #define ISSUER_CACHE_FOLDER   "issuers"       /* in the data directory */
-#define ISSUER_FETCH_APART_US (2 * KITH_SEC)  /* at least, for each issuer */
+#define ISSUER_FETCH_APART_US (2 * KITH_SEC)  /* minimum per issuer */
 #define ISSUER_MAX_AGE_US     (5 * KITH_MIN)  /* or the issuer's max-age, if that is less */
-#define ISSUER_RETRY_US       (30 * KITH_SEC) /* replaces the age after a failed fetch */
+#define ISSUER_RETRY_US       (30 * KITH_SEC) /* replaces the maximum age after a failed fetch */
 
 struct issuer_cache;
 
@@ -32,11 +32,11 @@ struct issuer_state { /* borrowed until the next call */
 struct issuer_cache *issuer_cache_new(const char *data_directory);
 void issuer_cache_free(struct issuer_cache *c);
 
-/* Starts afresh if the row has another URL or other keys than last time. */
+/* Resets the entry if the row's URL, keys or `refresh` have changed. */
 struct issuer_state issuer_cache_get(struct issuer_cache *c, const struct login_row *row);
-/* Starts a fetch, unless one is running or has started within ISSUER_FETCH_APART_US. */
+/* Starts a fetch, unless one is running or has started within ISSUER_FETCH_GAP_US. */
 void issuer_cache_refresh(struct issuer_cache *c, const struct login_row *row, kith_time now_us);
-/* The issuer was removed. */
+/* Drops the entry and the saved keys of a removed issuer. */
 void issuer_cache_forget(struct issuer_cache *c, struct bytes name);
 
 #endif

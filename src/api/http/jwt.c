@@ -27,7 +27,7 @@ static const struct algorithm algorithms[] = {
     {"EdDSA", "OKP", "Ed25519", GNUTLS_SIGN_EDDSA_ED25519, GNUTLS_ECC_CURVE_ED25519},
 };
 
-/* Empty: it is absent, or no text. */
+/* Empty if the value is absent or not a string. */
 static struct bytes text_of(const json_t *value)
 {
     return bytes_of(json_string_value(value), json_string_length(value));
@@ -65,7 +65,7 @@ static bool import_key(gnutls_pubkey_t key, const json_t *jwk, const struct algo
     return good;
 }
 
-/* JWS has the two numbers of ECDSA side by side, and GnuTLS wants them in DER. */
+/* JWS concatenates ECDSA's r and s, whereas GnuTLS expects DER. */
 static bool is_signed_by(const json_t *jwk, const struct algorithm *a, struct bytes body,
                          struct bytes signature)
 {
@@ -108,7 +108,7 @@ static bool fits(const json_t *jwk, const struct algorithm *a, struct bytes id)
            (!id.len || is_absent_or(jwk, "kid", id));
 }
 
-/* NULL, or why not. */
+/* Returns NULL if the signature is valid, otherwise the reason. */
 static const char *check_signature(const json_t *header, struct bytes keys, struct bytes body,
                                    struct bytes signature)
 {
@@ -166,9 +166,9 @@ static const char *check_claims(const json_t *claims, const struct login_row *is
     return NULL;
 }
 
-/* ---- the whole ---- */
+/* ---- tokens ---- */
 
-/* NULL: it is no JSON object in base64url. */
+/* Returns NULL unless the range is a JSON object in base64url. */
 static json_t *read_part(const uint8_t *from, const uint8_t *to)
 {
     struct buf text = {0};

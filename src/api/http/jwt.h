@@ -12,12 +12,13 @@
 
 #include <jansson.h>
 
-#define JWT_LEEWAY_S 60 /* by which the issuer's clock may differ */
+#define JWT_LEEWAY_S 60 /* allowed clock skew */
 
-/* Its claims, the caller's to give back. NULL: *ret_why says why it does not count (static). */
+/* Returns the claims as a new reference, or NULL with a static reason in *ret_why. */
 json_t *jwt_check(struct bytes text, const struct login_row *issuer, kith_time wall_us,
                   const char **ret_why);
-/* Whether newer keys could remove this reason. An issuer may reuse a key id, or have none. */
+/* True if fetching newer keys could fix this failure. That includes a wrong signature, because an issuer may reuse a
+ * key id, or have none. */
 bool jwt_needs_other_keys(const char *why);
 
 #endif

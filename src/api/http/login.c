@@ -27,7 +27,7 @@ struct login {
     login_discovered *discovered;
     login_step *step; /* runs when the login is resumed */
     login_step *after_fetch;
-    kith_time since_us, until_us; /* of the wait for a fetch */
+    kith_time since_us, until_us; /* start of the login, and deadline of its wait for a fetch */
 };
 
 struct redemption {
@@ -216,7 +216,7 @@ static void start_redemption(struct exchange *x, struct login *l, const struct l
         refuse_as_busy(x);
 }
 
-/* NULL: there is no such issuer, and the response says so. */
+/* Returns NULL after setting an error response if there is no such issuer. */
 static const struct login_row *find_issuer(struct exchange *x, struct bytes name)
 {
     const struct rolebook *book = &x->hub->rolebook;

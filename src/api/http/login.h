@@ -16,7 +16,7 @@
 
 #define LOGIN_PROOF_MAX       16384u /* an ID token, or a grant */
 #define LOGIN_PER_SECOND      100u
-#define LOGIN_REDEMPTIONS_MAX 8u /* at once, in the process */
+#define LOGIN_REDEMPTIONS_MAX 8u /* concurrent, per process */
 #define LOGIN_EXPIRED_WAIT_US (3 * KITH_SEC)
 #define LOGIN_ISSUER_WAIT_US  (10 * KITH_SEC)
 
@@ -36,7 +36,7 @@ void login_with_code(struct exchange *x, struct bytes issuer, const struct oidc_
                      login_accepted *accepted);
 void login_discover(struct exchange *x, struct bytes issuer, login_discovered *discovered);
 
-/* A handler calls this first. True: it was called again for a login that had to wait, and returns. */
+/* A handler must call this first. True means that a waiting login was resumed, and the handler must return. */
 bool login_resume(struct exchange *x);
 
 #endif

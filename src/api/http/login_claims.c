@@ -7,7 +7,7 @@
 
 /* ---- claims ---- */
 
-/* By its name; or a.b, where no claim is called so, is b in a. */
+/* Finds a claim by its exact name or, failing that, treats "a.b" as a path into nested objects. */
 static const json_t *claim_of(const json_t *claims, struct bytes name)
 {
     const json_t *verified = json_object_get(claims, "email_verified");
@@ -59,7 +59,7 @@ static bool holds(const struct claim_rule *rule, const json_t *claims)
     return is_like(value, rule->is);
 }
 
-/* Each once. One that was removed since gives nothing. */
+/* Collects the roles of all matching rules, skipping duplicates and deleted roles. */
 static void list_roles(struct exchange *x, const struct login_row *issuer, const json_t *claims,
                        struct token_row *ret)
 {

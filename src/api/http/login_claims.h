@@ -1,7 +1,7 @@
 #ifndef KITH_HTTP_LOGIN_CLAIMS_H
 #define KITH_HTTP_LOGIN_CLAIMS_H
-/* Maps the claims of a verified ID token to a name and roles. An address that the issuer has not verified is not
- * accepted as a claim. */
+/* Maps the claims of a verified ID token to a name and roles. The claim `email` is ignored if the issuer marks it as
+ * unverified. */
 #include "api/http/exchange.h"
 
 #include <jansson.h>

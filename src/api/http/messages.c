@@ -5,7 +5,7 @@
 #include "lib/base/json_writer.h"
 #include "lib/base/mem.h"
 
-#define FIRST_NUMBER 1000u /* below: this thread's own (feed.h) */
+#define FIRST_NUMBER 1000u /* lower numbers are for the thread's own subscription (feed.h) */
 #define LEASE_MS     10000u
 #define RENEW_US     (3 * KITH_SEC)
 #define WITHIN_US    (10 * KITH_SEC)
@@ -23,8 +23,8 @@ struct mailbox {
     struct messages *messages;
     struct subscribe request; /* in mem */
     struct letters letters;
-    uint64_t taken, told;    /* by the client, and to the peer */
-    uint64_t dropped, shown; /* as the peer says, and as the client was told */
+    uint64_t taken, told;    /* messages read by the client, and acknowledged to the peer */
+    uint64_t dropped, shown; /* the peer's count, and the count last sent to the client */
     kith_time renew_us;
     struct resource news;
     struct arena mem;
@@ -41,7 +41,7 @@ uint64_t messages_number(struct messages *m)
 
 static void send(struct messages *m, enum wire_kind kind, struct buf *message)
 {
-    if (m->ask) /* what is lost is said again, or its lease ends */
+    if (m->ask) /* a lost message is repeated later, or the lease expires */
         (void)ask_send(m->ask, kind, buf_bytes(message), WITHIN_US);
     buf_deinit(message);
 }
@@ -105,7 +105,7 @@ void messages_run(struct messages *m)
     }
 }
 
-/* ---- what comes ---- */
+/* ---- deliveries from the peer ---- */
 
 static struct mailbox *find(const struct messages *m, uint64_t number)
 {
@@ -155,9 +155,9 @@ bool messages_take(struct messages *m, enum wire_kind kind, struct bytes payload
     return true;
 }
 
-/* ---- what the client is told ---- */
+/* ---- output to the client ---- */
 
-/* A window of few large messages is full long before TELL_EVERY: an empty box is told at once. */
+/* A few large messages fill the peer's window long before ACK_EVERY, so also acknowledge when the queue is empty. */
 static void tell_taken(struct mailbox *b)
 {
     struct taken taken = {.subscription = b->request.subscription, .count = b->taken};

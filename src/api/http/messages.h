@@ -21,32 +21,32 @@ struct mailbox;
 
 LIST_HEAD(mailboxes, mailbox);
 
-struct messages { /* a zeroed one is valid and empty; the HTTP thread's */
+struct messages { /* zero-initialize; owned by the HTTP thread */
     struct hub *hub;
-    struct ask *ask; /* NULL: nobody hears what is sent */
+    struct ask *ask; /* NULL: nothing is sent to the peer */
     struct mailboxes all;
-    uint64_t last; /* number given */
+    uint64_t last; /* last subscription number assigned */
     uint32_t n;
 };
 
-/* For a subscription; 0: there are as many as there may be. */
+/* Returns a new subscription number, or 0 if MESSAGES_STREAMS_MAX is reached. */
 uint64_t messages_number(struct messages *m);
 
-/* A message of the peer. False: none for this. */
+/* Handles a message from the peer. Returns false unless it is a delivery. */
 bool messages_take(struct messages *m, enum wire_kind kind, struct bytes payload);
 
-/* Renews what it is time for. */
+/* Renews the leases that are due. */
 void messages_run(struct messages *m);
 kith_time messages_deadline(const struct messages *m);
 
-/* The peer has taken the subscription, which is copied. */
+/* Creates the queue for a subscription that the peer has accepted. Copies the request. */
 struct mailbox *mailbox_new(struct messages *m, const struct subscribe *request);
-void mailbox_free(struct mailbox *b); /* and ends the subscription */
+void mailbox_free(struct mailbox *b); /* also unsubscribes */
 
 bool mailbox_is_allowed(const struct mailbox *b, const struct authority_subject *who);
 /* As http_stream_next(). */
 bool mailbox_next(struct mailbox *b, struct http_stream_message *ret);
-/* Woken when there is something again. */
+/* The resource to watch for new messages. */
 struct resource *mailbox_news(struct mailbox *b);
 
 #endif

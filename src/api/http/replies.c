@@ -6,17 +6,17 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-struct answer_cache { /* empty when nothing was asked */
+struct answer_cache { /* unused if `target` is empty */
     struct buf asked;
     struct reply reply;
-    uint64_t index; /* the directory's, when it was made */
-    int64_t age_ms; /* that it says */
+    uint64_t index; /* the directory's index when the response was built */
+    int64_t age_ms; /* as in its headers */
 };
 
 struct replies {
     struct hub *hub;
     struct answer_cache kept[CACHE_SLOTS];
-    struct MHD_Response *last; /* one that is not kept */
+    struct MHD_Response *last; /* the latest response, if it is not cached */
 };
 
 struct replies *replies_new(struct hub *hub)
@@ -30,7 +30,8 @@ struct replies *replies_new(struct hub *hub)
 static void drop(struct MHD_Response **response)
 {
     if (*response)
-        MHD_destroy_response(*response); /* those that are being sent hold it */
+        /* Connections that are sending it hold their own reference. */
+        MHD_destroy_response(*response);
     *response = NULL;
 }
 
@@ -106,9 +107,10 @@ static void add_headers(struct MHD_Response *r, const struct exchange *x, int64_
     MHD_add_response_header(r, "X-Consul-KnownLeader", "true");
 }
 
-/* ---- what is kept ---- */
+/* ---- cache ---- */
 
-/* He gets what anybody on this host gets. An answer that a token in the path was filtered for is not kept. */
+/* True if the client gets the same response as any local client. A token in the query needs no check, because
+ * filtered responses are never cached. */
 static bool is_anybody(const struct hub *hub, const struct exchange *x)
 {
     return !hub->rolebook.anonymous && !x->session.len &&
@@ -139,7 +141,7 @@ static void keep(struct replies *r, const struct exchange *x, const struct reply
     k->age_ms = age;
 }
 
-/* The body is taken over, or stands for good. */
+/* Takes ownership of the body, unless it is static. */
 static struct reply begin(struct answer *a)
 {
     struct reply made = {.bytes = a->standing.len ? a->standing.len : a->body.len};

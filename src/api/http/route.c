@@ -34,7 +34,7 @@ void route_allow(struct buf *out, unsigned set)
     }
 }
 
-/* Whether the path is of this pattern; *ret has what stands for its ":". */
+/* Stores the segments that match ":" and "*" in ret->args. */
 static bool fits(const char *pattern, const struct target *t, struct route_match *ret)
 {
     unsigned k = 0;
@@ -65,7 +65,7 @@ static bool fits(const char *pattern, const struct target *t, struct route_match
     return k == t->segments_n && !t->longer;
 }
 
-/* Of one table; true: found. */
+/* Returns true if a route matches both path and method. */
 static bool find_in(struct route_match *ret, const struct route_table *table, unsigned method,
                     const struct target *t)
 {

@@ -10,8 +10,8 @@
 #include "core/auth/authority.h"
 #include "lib/base/buf.h"
 
-enum http_method {                 /* bits of a set */
-                   METHOD_GET = 1, /* HEAD too: its answer just has no body */
+enum http_method {                 /* bit flags */
+                   METHOD_GET = 1, /* includes HEAD, whose response has no body */
                    METHOD_PUT = 2,
                    METHOD_POST = 4,
                    METHOD_DELETE = 8,
@@ -20,12 +20,17 @@ enum http_method {                 /* bits of a set */
 struct exchange;
 typedef void route_handler(struct exchange *x);
 
-/* Whatever the method: older clients of Consul send some changes by GET. Secrets are what reading alone does not show
- * everybody on the host: what programs print (AUTHORITY_LOGS), and the environment that they are given. What is open
- * says nothing of the cluster, and is for everybody, also while the peer starts: pages, and the way to sign in. */
+/*
+ * The kind of access. It is independent of the method, because older Consul clients send some changes by GET.
+ *
+ * ROUTE_SECRETS reads data that is not for every local user, such as the output of programs (AUTHORITY_LOGS) and
+ * their environment. ROUTE_OPEN reveals nothing about the cluster, and is available to everyone, even during
+ * startup: static pages and sign-in.
+ */
 enum route_effect { ROUTE_READS, ROUTE_SECRETS, ROUTE_CHANGES, ROUTE_OPEN };
 
-/* What a client with roles needs before the handler is called. A zeroed one admits only administrators. */
+/* The permission that a client with roles needs before the handler is called. The zero value admits only
+ * administrators. */
 struct route_permission {
     enum {
         ROUTE_SCOPE_ADMIN,
@@ -45,7 +50,7 @@ struct route_permission {
     .permission = {ROUTE_SCOPE_HOST, ACCESS_RIGHT_##right, OBJECT_KIND_##object}
 
 struct route {
-    unsigned methods; /* a set */
+    unsigned methods; /* enum http_method flags */
     enum route_effect effect;
     const char *path;
     route_handler *handle;
@@ -64,22 +69,23 @@ struct route_match {
     const struct route *route;
     struct bytes args[ROUTE_ARGS_MAX];
     unsigned args_n;
-    unsigned methods; /* that the path would take, when the method was wrong */
+    unsigned methods; /* after ROUTE_METHOD: the methods that the path accepts */
 };
 
 enum { ROUTE_UNKNOWN = 1, ROUTE_METHOD = 2 };
 
-/* The method by its name; 0: none that is known. */
+/* Returns 0 for an unknown method. */
 unsigned route_method(const char *name);
-/* "GET, PUT": a set as it stands in the header Allow. */
+/* Formats methods for the Allow header: "PUT, POST". */
 void route_allow(struct buf *out, unsigned methods);
 
-/* In these tables (NULL is behind the last), one after the other. 0, ROUTE_UNKNOWN: no such path, or ROUTE_METHOD: not
- * with this method. */
+/* Searches the NULL-terminated list of tables in order. Returns 0, ROUTE_UNKNOWN for an unknown path, or
+ * ROUTE_METHOD for a wrong method. */
 int route_find(struct route_match *ret, const struct route_table *const *tables, unsigned method,
                const struct target *t);
 
-/* The permission that the matched route needs. False: none. `host` is this host's name. */
+/* Sets *ret to the permission that the matched route needs. Returns false if it needs none. `host` is this host's
+ * name. */
 bool route_needs(struct access_rule *ret, const struct route_match *match, struct bytes host);
 
 #endif

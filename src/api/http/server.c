@@ -14,11 +14,11 @@
 #include <sys/epoll.h>
 #include <unistd.h>
 
-#define GONE_AT_ONCE 64 /* events of vanished clients taken in one go */
-#define ENDING_RUNS  4 /* of libmicrohttpd: a stream's last message, its end, and what was before */
-#define READ_ROOM    256 /* bytes: a token, and what rounding takes */
+#define GONE_AT_ONCE 64 /* events per epoll_wait() */
+#define ENDING_RUNS  4  /* MHD_run() calls to flush a stream's pending data, last message and end */
+#define READ_ROOM    256 /* arena bytes for a token and for alignment */
 
-/* ---- life ---- */
+/* ---- setup ---- */
 
 struct server *server_new(const struct server_config *config)
 {
@@ -62,8 +62,8 @@ static bool waits_for_change(const struct visit *v)
 void server_suspend(struct visit *v)
 {
     struct server *s = v->server;
-    /* Whoever has closed his side has no more to ask, but waits for what the peer says to his last question: that comes
-     * soon. A change may be long in coming, so there he is taken for gone. */
+    /* A half-closed client may still be waiting for the peer's reply, which comes soon. A change may take long, so
+     * in other states a half-close counts as a disconnect. */
     bool asks = v->x.state == EXCHANGE_ASKING;
     struct epoll_event event = {.events = asks ? 0 : EPOLLRDHUP, .data.ptr = v};
 
@@ -72,12 +72,12 @@ void server_suspend(struct visit *v)
     TREE_INSERT(due_visits, &s->due, v);
     if (v->x.state == EXCHANGE_ASKING)
         TREE_INSERT(asking_visits, &s->asking, v);
-    /* Where it cannot be watched, it is found out when its time is over. */
+    /* If this fails, a disconnect is only noticed at the deadline. */
     (void)epoll_ctl(s->gone_fd, EPOLL_CTL_ADD, server_descriptor(v), &event);
     MHD_suspend_connection(v->connection);
 }
 
-/* It goes on as soon as libmicrohttpd runs again. */
+/* The request continues in the next MHD_run(). */
 static void resume(struct visit *v)
 {
     struct server *s = v->server;
@@ -101,7 +101,7 @@ bool server_is_ending(const struct visit *v)
     return v->server->ending;
 }
 
-/* Time is over, or nobody is there any more who waits: the answer is what there is then. */
+/* Ends the wait after its deadline, a disconnect or a shutdown. */
 static void give_up(struct visit *v)
 {
     resume(v);
@@ -124,7 +124,7 @@ void server_woken(struct server *s, struct watcher *w)
     if (!v->suspended)
         return;
     resume(v);
-    v->woken = true; /* handlers read the directory when it is told whole */
+    v->woken = true; /* the handler runs later, when the directory's update is complete */
 }
 
 void server_answered(struct server *s, uint64_t number, enum wire_kind kind, struct bytes payload)
@@ -133,7 +133,7 @@ void server_answered(struct server *s, uint64_t number, enum wire_kind kind, str
     struct visit *v = TREE_FIND(asking_visits, &s->asking, &key);
 
     if (!v)
-        return; /* it has waited too long for that */
+        return; /* the request is no longer waiting */
     resume(v);
     exchange_take(&v->x, kind, payload);
 }
@@ -159,7 +159,7 @@ static void take_due(struct server *s)
         give_up(v);
 }
 
-/* ---- answers ---- */
+/* ---- responses ---- */
 
 static enum MHD_Result send_reply(struct visit *v, unsigned status, struct reply reply)
 {
@@ -189,7 +189,8 @@ static uint64_t ask_for(const struct server *s, const struct exchange *x)
     return number;
 }
 
-/* An answer, or what is to be waited for; a question goes out to the peer. */
+/* Acts on the exchange's state: responds, starts a stream, or suspends the connection after sending any request to
+ * the peer. */
 static enum MHD_Result go_on(struct visit *v)
 {
     struct server *s = v->server;
@@ -238,7 +239,8 @@ static void *on_target(void *cls, const char *raw, struct MHD_Connection *connec
     v->connection = connection;
     v->came_us = clock_now_us();
     v->x.hub = s->hub;
-    /* As much as reading takes: thousands of these wait, and a block of the usual size is ten times that. */
+    /* Reserve only what parsing needs. Thousands of requests may wait, and a default arena block is ten times as
+     * large. */
     arena_reserve(&v->x.mem, strlen(raw) + target_room(bytes_str(raw)) + READ_ROOM);
     v->raw = arena_str(&v->x.mem, bytes_str(raw));
     server_read_target(v);
@@ -253,7 +255,7 @@ static void read_body(struct visit *v, const char *data, size_t len)
         buf_append(&v->x.body, data, len);
 }
 
-/* Nothing that may follow on this connection is taken for a request. */
+/* Closes the connection afterwards, so that no following bytes are parsed as a request. */
 static enum MHD_Result refuse(struct visit *v)
 {
     v->begun = true;
@@ -402,7 +404,7 @@ void server_free(struct server *s)
     give_up(v);
     for (unsigned i = 0; i < s->listeners_n; i++) {
         for (int k = 0; k < ENDING_RUNS; k++)
-            MHD_run(s->listeners[i].daemon); /* they get their answers */
+            MHD_run(s->listeners[i].daemon); /* flush the final responses */
         MHD_stop_daemon(s->listeners[i].daemon);
     }
     callers_deinit(&s->callers);
@@ -411,7 +413,7 @@ void server_free(struct server *s)
     mem_free(s);
 }
 
-/* ---- turns ---- */
+/* ---- event loop ---- */
 
 kith_time server_deadline(const struct server *s)
 {
@@ -419,7 +421,8 @@ kith_time server_deadline(const struct server *s)
     kith_time at_us = v ? v->x.until_us : KITH_NEVER;
 
     if (s->sockets.ending_n > 0)
-        return 0; /* libmicrohttpd takes several turns for them, and does not ask for these */
+        /* Libmicrohttpd needs several runs to close TLS WebSockets, but sets no timeout for them. */
+        return 0;
     at_us = kith_time_min(at_us, sockets_deadline(&s->sockets));
     at_us = kith_time_min(at_us, callers_deadline(&s->callers));
     for (unsigned i = 0; i < s->listeners_n; i++) {

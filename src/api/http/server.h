@@ -18,16 +18,18 @@
 #include "daemon/pollset.h"
 
 #define SERVER_CONNECTIONS_MAX 10000u
-#define SERVER_FILES_KEPT      8500u /* of the limit of open files: for the peer's own connections */
-/* A connection: request line and headers, with SERVER_HEADER_COST for each of these, and what the answer's take. */
+#define SERVER_FILES_KEPT      8500u /* descriptors reserved for the peer's own connections */
+/* Memory per connection. It holds the request line, the headers with SERVER_HEADER_COST of overhead each, and the
+ * response's headers. */
 #define SERVER_MEMORY        13312u
 #define SERVER_ANSWER_MEMORY 1024u
 #define SERVER_HEADER_COST   64u
 #define SERVER_BODY_MAX      (1u << 20)
 #define SERVER_IDLE_S        60u
 #define SERVER_SILENT_S      30u
-#define SERVER_HELD_BYTES    (256 << 10)  /* of one connection, by the kernel */
-#define SERVER_UNSENT_MAX    (256u << 20) /* 9,000 who wait for one service are woken at once */
+#define SERVER_HELD_BYTES    (256 << 10) /* kernel send buffer per connection */
+/* One change may wake 9,000 clients that wait for the same service. */
+#define SERVER_UNSENT_MAX    (256u << 20)
 #define SERVER_ADDRESSES_MAX 4
 
 struct ask;
@@ -39,7 +41,7 @@ struct tls;
 
 struct server_config { /* borrowed until server_free() */
     struct hub *hub;
-    const struct route_table *const *routes; /* NULL is behind the last */
+    const struct route_table *const *routes; /* NULL-terminated */
     struct ask *ask;
     struct access_log *log; /* NULL: none */
     struct tls *tls;        /* NULL: none */
@@ -51,22 +53,23 @@ struct server;
 struct server *server_new(const struct server_config *config);
 void server_free(struct server *s);
 
-/* Without "https://". */
+/* Strips a leading "https://". */
 const char *server_address(const char *address);
 
-/* Listens on ADDR:PORT or [ADDR]:PORT as well, and speaks TLS there when "https://" stands before it, which config->tls
- * has to be there for. 0, or 1 with the reason in *why. */
+/* Adds a listener on ADDR:PORT or [ADDR]:PORT. The prefix "https://" enables TLS, and requires config->tls. Returns
+ * 0, or 1 with the reason in *why. */
 int server_listen(struct server *s, const char *address, struct buf *why);
 
-/* One turn: wait until there is something in the set or the deadline has come, run. All addresses are known before. */
+/* Event loop: join the pollset after adding all listeners. Then repeatedly wait for an event or server_deadline(),
+ * and call server_run(). */
 void server_join(struct server *s, struct pollset *p);
-void server_leave(struct server *s); /* before the set ends */
+void server_leave(struct server *s); /* call before the pollset is destroyed */
 kith_time server_deadline(const struct server *s);
 void server_run(struct server *s);
 
-/* The directory's news: what this waited for has changed. */
+/* Callback from the directory: the watcher's resource has changed. */
 void server_woken(struct server *s, struct watcher *w);
-/* The peer's answer to a question. */
+/* Delivers the peer's reply to the request with this number. */
 void server_answered(struct server *s, uint64_t number, enum wire_kind kind, struct bytes payload);
 
 #endif

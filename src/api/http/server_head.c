@@ -1,4 +1,4 @@
-/* What a request says before its body, and whether that can be answered at all. */
+/* Reads and validates the request line and the headers. */
 #include "api/http/allowed_hosts.h"
 #include "api/http/server_internal.h"
 #include "api/http/session.h"
@@ -16,14 +16,14 @@ const struct refusal server_too_large = {413, "too_large", "the request body exc
 const struct refusal server_too_much = {431, "too_large",
                                         "the request's path and headers exceed 12 KiB"};
 
-/* RFC 9112, sections 3.2 and 6.3. Whoever stands between a client and this server may read such a request in another
- * way, and then they do not agree where the next one begins. */
+/* RFC 9112, sections 3.2 and 6.3. A proxy may parse such a request differently than this server, which allows
+ * request smuggling. */
 static const struct refusal without_host = {
     400, "bad_request", "an HTTP/1.1 request must have exactly one Host header"};
 static const struct refusal two_lengths = {
     400, "bad_request", "a body must have one length: Content-Length or Transfer-Encoding"};
 
-/* What is looked at, in one walk: a lookup by name is a walk of its own. */
+/* The headers of interest. They are collected in one pass, because each lookup by name would scan all headers. */
 enum named {
     HOST,
     COOKIE,
@@ -65,9 +65,9 @@ static const struct {
 };
 
 struct head {
-    const char *said[NAMED]; /* the first of that name; NULL: there is none */
+    const char *said[NAMED]; /* first occurrence, or NULL */
     unsigned times[NAMED];
-    size_t bytes; /* of the connection's memory that all of them take */
+    size_t bytes; /* connection memory used by all headers */
 };
 
 static enum MHD_Result take(void *cls, enum MHD_ValueKind kind, const char *name, const char *value)
@@ -93,8 +93,8 @@ static struct bytes kept(struct visit *v, const char *value)
     return value ? arena_bytes(&v->x.mem, bytes_str(value)) : (struct bytes){0};
 }
 
-/* Where an answer does not fit beside what was asked libmicrohttpd closes without a word: so it is said without its
- * help. */
+/* libmicrohttpd closes the connection silently if the request leaves no memory for a response. So write the 431 to
+ * the socket directly. */
 static const struct refusal *refuse_unaided(struct visit *v)
 {
     static const char text[] = "HTTP/1.1 431 Request Header Fields Too Large\r\n"
@@ -136,8 +136,7 @@ static const struct refusal *find_fault(struct visit *v, const struct head *h, c
     return NULL;
 }
 
-/* Whether the page is one of this server's, by the name that the browser asks it by. The scheme may differ behind a
- * proxy. */
+/* Compares Origin with Host. The scheme is ignored, because it may differ behind a proxy. */
 static bool is_own_origin(const char *origin, const char *host)
 {
     const char *name = strstr(origin, "://");
@@ -145,8 +144,8 @@ static bool is_own_origin(const char *origin, const char *host)
     return name && host && strcasecmp(name + 3, host) == 0;
 }
 
-/* Browsers say where a request comes from, and pages cannot make them lie. Sec-Fetch-Site is not sent where there is
- * neither TLS nor a loopback address. */
+/* A page cannot forge these headers. Browsers send Sec-Fetch-Site only over TLS or to loopback, so Origin is checked
+ * too. */
 static bool is_from_page(const struct head *h)
 {
     const char *site = h->said[FETCH_SITE], *origin = h->said[ORIGIN];
@@ -156,12 +155,11 @@ static bool is_from_page(const struct head *h)
     return origin && !is_own_origin(origin, h->said[HOST]);
 }
 
-/* The cookie of who has signed in. */
 static struct bytes session(struct visit *v, const struct head *h)
 {
     char name[SESSION_NAME_SIZE];
 
-    if (!h->said[COOKIE]) /* most are no browser's */
+    if (!h->said[COOKIE]) /* fast path: most clients are not browsers */
         return (struct bytes){0};
     session_name(name, &v->x.hub->self);
     return kept(v, MHD_lookup_connection_value(v->connection, MHD_COOKIE_KIND, name));
@@ -203,7 +201,8 @@ void server_read_head(struct visit *v, const char *method, const char *version)
         MHD_get_connection_info(v->connection, MHD_CONNECTION_INFO_GNUTLS_SESSION) != NULL;
     v->x.from_page = is_from_page(&h);
     v->x.upgrades = upgrade && strcasecmp(upgrade, "websocket") == 0;
-    if (host && !allowed_hosts_has(server_config_of(v)->hosts, host)) /* no browser leaves it out */
+    /* Browsers always send Host. */
+    if (host && !allowed_hosts_has(server_config_of(v)->hosts, host))
         v->x.stranger = kept(v, host);
     read_client(v, method);
     if (!v->refused)

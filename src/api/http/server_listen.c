@@ -21,8 +21,8 @@ unsigned server_connections_allowed(void)
     return most < SERVER_CONNECTIONS_MAX ? (unsigned)most : SERVER_CONNECTIONS_MAX;
 }
 
-/* For what is accepted: a client whose host has gone away says no farewell, so it is asked for a sign of life. What one
- * who takes nothing leaves in the kernel is bounded, too. */
+/* Accepted sockets inherit these options. TCP keepalive detects clients whose host has vanished. SO_SNDBUF bounds
+ * the kernel memory of a client that does not read. */
 static void set_options(int fd)
 {
     const int on = 1, held = SERVER_HELD_BYTES, after_s = SERVER_SILENT_S / 2,

@@ -1,13 +1,13 @@
 /*
- * Streams over WebSocket: the same messages as server-sent events, each a text {"id": 7, "event": "service", "data":
- * {...}}. Source: RFC 6455; its frames are libwslay's business. What the client says is not listened to.
+ * Streams over WebSocket (RFC 6455), with framing by libwslay. The messages are those of server-sent events, each as a
+ * text frame {"id": 7, "event": "service", "data": {...}}. Messages from the client are ignored.
  *
- * libwslay's context has two buffers of 4 KiB, and thousands of sockets wait: so there is one only while something is
- * on its way, from the first byte of a frame to the last one, in either direction.
+ * A libwslay context has two 4 KiB buffers, and thousands of sockets may be idle. So a context exists only while a
+ * frame is being sent or received.
  *
- * By TLS, libmicrohttpd hands a pair of sockets over and forwards between that and its client with buffers of 4 bytes
- * each way: what its client says comes that way, what goes out is given to GnuTLS here. Needless with a libmicrohttpd
- * later than 0.9.75.
+ * With TLS, libmicrohttpd provides a socket pair, and relays between it and the client through 4-byte buffers. Input
+ * takes that path, but output goes directly to GnuTLS. This workaround is unnecessary with libmicrohttpd later than
+ * 0.9.75.
  */
 #include "api/http/http_stream.h"
 #include "api/http/server_internal.h"
@@ -30,37 +30,37 @@
 #include <wslay/wslay.h>
 
 #define SOCKET_EVENTS    64
-#define SOCKET_HEARD_MAX 4096u           /* bytes of one message of the client */
-#define SOCKET_PING_US   (30 * KITH_SEC) /* not heard of for so long it is asked, and then closed */
+#define SOCKET_HEARD_MAX 4096u           /* bytes per message from the client */
+#define SOCKET_PING_US   (30 * KITH_SEC) /* interval of pings and liveness checks */
 #define SOCKET_MAGIC     "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"
 #define SOCKET_KEY_MAX   64u
 
-/* Of a client's frame: two bytes and its mask, and more for the length of a longer one. */
+/* Header of a client frame with a payload of up to SOCKET_SHORT bytes: two bytes and the mask. */
 #define SOCKET_HEAD_BYTES 6u
 #define SOCKET_SHORT      125u
 
 struct socket {
     struct visit *visit;
-    int fd;               /* what its client says comes from here */
-    int out_fd;           /* its client's connection; without TLS the same */
+    int fd;               /* for input */
+    int out_fd;           /* the client's TCP connection; equals fd without TLS */
     gnutls_session_t tls; /* NULL: none */
     struct MHD_UpgradeResponseHandle *handle;
-    wslay_event_context_ptr context; /* NULL: nothing is on its way */
-    uint64_t read_bytes;             /* since the context is there */
-    uint64_t whole_bytes;            /* of these, in frames that have come whole */
-    uint64_t frame_bytes;            /* of the frame that is being read, with its head */
-    bool fragments;                  /* more frames of one message are to come */
-    struct buf before;               /* bytes that libmicrohttpd had read already */
+    wslay_event_context_ptr context; /* NULL while no frame is in transit */
+    uint64_t read_bytes;             /* since the context was created */
+    uint64_t whole_bytes;            /* the part of read_bytes in complete frames */
+    uint64_t frame_bytes;            /* size of the frame being read, including its header */
+    bool fragments;                  /* a fragmented message is incomplete */
+    struct buf before;               /* bytes that libmicrohttpd read before the upgrade */
     size_t before_at;
-    bool writes; /* a place to send is waited for */
-    bool asked;  /* a ping went out, and nothing was heard since */
-    bool moved;  /* something went out or came in since the last look */
-    bool closed; /* nothing but its memory is there any more */
+    bool writes;
+    bool asked;  /* nothing has been received since the last ping */
+    bool moved;  /* bytes were sent or received since the last check */
+    bool closed; /* only waits to be freed */
     kith_time look_us;
-    TAILQ_ENTRY(socket) others; /* of all, or of those that are closed */
+    TAILQ_ENTRY(socket) others; /* in websockets.list or websockets.closed */
 };
 
-/* ---- what libwslay asks for ---- */
+/* ---- libwslay callbacks ---- */
 
 static ssize_t on_read(wslay_event_context_ptr context, uint8_t *data, size_t len, int flags,
                        void *arg)
@@ -90,7 +90,7 @@ static ssize_t on_read(wslay_event_context_ptr context, uint8_t *data, size_t le
     return -1;
 }
 
-/* Of a send that would have to wait, GnuTLS has the bytes: it is called with the same ones again, as libwslay does. */
+/* After GNUTLS_E_AGAIN, GnuTLS must be called again with the same bytes, which libwslay does. */
 static ssize_t send_tls(struct socket *k, const uint8_t *data, size_t len, bool *ret_waits)
 {
     ssize_t n = gnutls_record_send(k->tls, data, len);
@@ -167,8 +167,8 @@ static void close_context(struct socket *k)
     k->context = NULL;
 }
 
-/* No frame is on its way in either direction; and all goes on: whoever has said or heard a close needs what the context
- * knows. */
+/* True if the context can be freed: no frame is in transit, and no closing handshake has begun, whose state the
+ * context holds. */
 static bool is_at_rest(const struct socket *k)
 {
     return k->read_bytes == k->whole_bytes && !k->fragments &&
@@ -176,9 +176,9 @@ static bool is_at_rest(const struct socket *k)
            wslay_event_get_write_enabled(k->context) && !wslay_event_get_close_sent(k->context);
 }
 
-/* ---- a socket's way ---- */
+/* ---- sending and closing ---- */
 
-/* Its memory stays until the turn is over: more of it may have happened. */
+/* The socket is freed later, because pending epoll events may still point to it. */
 static void close_socket(struct sockets *all, struct socket *k)
 {
     TAILQ_REMOVE(&all->list, k, others);
@@ -208,13 +208,13 @@ static void free_closed(struct sockets *all)
     }
 }
 
-/* False: it is said already. */
+/* Returns false if a close frame is already queued. */
 static bool say_end(struct socket *k, uint16_t code, const char *why)
 {
     return wslay_event_queue_close(k->context, code, (const uint8_t *)why, strlen(why)) == 0;
 }
 
-/* The next message, when the one before it is out. False: there is none now. */
+/* Queues the stream's next message, or a close frame after the last. Returns false if there is nothing to queue. */
 static bool queue_next(struct socket *k)
 {
     struct http_stream_message m = {0};
@@ -242,7 +242,7 @@ static bool queue_next(struct socket *k)
                    "the stream has closed: its last message has the reason");
 }
 
-/* For what its client says, and for a place to send, too. */
+/* Always polls for input, and for output if `want_write` is set. */
 static void wait_for(struct sockets *all, struct socket *k, bool writes)
 {
     uint32_t out = writes ? EPOLLOUT : 0;
@@ -253,7 +253,7 @@ static void wait_for(struct sockets *all, struct socket *k, bool writes)
     k->writes = writes;
 }
 
-/* As far as it goes without waiting. */
+/* Reads and writes as much as possible without blocking. */
 static void go_on(struct sockets *all, struct socket *k, bool read)
 {
     open_context(k);
@@ -264,7 +264,7 @@ static void go_on(struct sockets *all, struct socket *k, bool read)
 
         bad = wslay_event_send(k->context) != 0;
         if (left && wslay_event_want_write(k->context))
-            break; /* the rest when there is room */
+            break; /* continue when the socket is writable */
     }
     bool writes = wslay_event_want_write(k->context);
 
@@ -279,7 +279,7 @@ static void go_on(struct sockets *all, struct socket *k, bool read)
     wait_for(all, k, writes);
 }
 
-/* ---- its begin ---- */
+/* ---- opening handshake ---- */
 
 static const char *header(const struct visit *v, const char *name)
 {
@@ -301,7 +301,7 @@ bool socket_is_possible(const struct visit *v)
     return key && *key && strlen(key) <= SOCKET_KEY_MAX && version && strcmp(version, "13") == 0;
 }
 
-/* The answer to the client's key: RFC 6455, 4.2.2. */
+/* Computes Sec-WebSocket-Accept: RFC 6455, 4.2.2. */
 static void write_accept(struct buf *out, const char *key)
 {
     uint8_t digest[SHA1_DIGEST_LENGTH];
@@ -314,8 +314,7 @@ static void write_accept(struct buf *out, const char *key)
     base64_print(out, bytes_of(digest, sizeof(digest)), BASE64_STANDARD);
 }
 
-/* Messages are small and each is to be there at once: the second one would wait until its client acknowledges the
- * first, 40 ms. */
+/* Messages are small. With Nagle's algorithm, a second message would wait 40 ms for the delayed ACK of the first. */
 static void send_at_once(const struct socket *k)
 {
     const int on = 1;
@@ -378,7 +377,7 @@ enum MHD_Result socket_begin(struct visit *v)
     return result;
 }
 
-/* ---- all of them ---- */
+/* ---- event loop ---- */
 
 void sockets_init(struct sockets *all, uint32_t tls_max)
 {
@@ -402,13 +401,14 @@ void sockets_deinit(struct sockets *all)
     close(all->epoll_fd);
 }
 
-/* Not at once: the directory is being told. */
+/* Defers sending to the event loop, because the directory is in the middle of an update. */
 void socket_woken(struct sockets *all, struct socket *k)
 {
     wait_for(all, k, /* writes= */ true);
 }
 
-/* Nothing moved for a while: its client is asked, and closed if that does not move anything. */
+/* Closes the socket if no bytes moved since the last check although output or a ping is pending. Otherwise sends a
+ * ping. */
 static void look_at(struct sockets *all, struct socket *k, kith_time now_us)
 {
     TAILQ_REMOVE(&all->list, k, others);
@@ -442,8 +442,7 @@ static void take_events(struct sockets *all, struct socket *k, uint32_t events)
     bool gone = events & (EPOLLHUP | EPOLLERR);
 
     if (k->tls && (gone || events & EPOLLRDHUP))
-        close_socket(all,
-                     k); /* nothing more would come by way of libmicrohttpd, nor the news of that */
+        close_socket(all, k); /* libmicrohttpd would not relay the disconnect */
     else
         go_on(all, k, gone || events & EPOLLIN);
 }

@@ -1,5 +1,5 @@
-/* A stream's messages as the body of one answer that goes on: as server-sent events, or in the words of who answers.
- * Source: WHATWG HTML, 9.2. */
+/* Sends a stream as one open-ended response body: as server-sent events (WHATWG HTML, 9.2), or as plain text in the
+ * handler's format. */
 #include "api/http/http_stream.h"
 #include "api/http/server_internal.h"
 #include "lib/os/clock.h"
@@ -7,9 +7,10 @@
 #include <inttypes.h>
 #include <string.h>
 
-#define STREAM_BLOCK 512u /* of libmicrohttpd's for HTTP/1.0 only: each stream has one */
+/* Libmicrohttpd allocates this per stream, but uses it only for HTTP/1.0. */
+#define STREAM_BLOCK 512u
 #define STREAM_QUIET_US                                                                            \
-    (15 * KITH_SEC) /* then a comment goes out, so that what is between sees that it lives */
+    (15 * KITH_SEC) /* An idle stream sends a comment this often, so that proxies keep it open. */
 
 static void write_event(struct buf *out, const struct http_stream_message *m)
 {
@@ -20,7 +21,7 @@ static void write_event(struct buf *out, const struct http_stream_message *m)
     buf_str(out, "\n\n");
 }
 
-/* False: there is nothing to tell. */
+/* Returns false if the stream has no message. */
 static bool tell_next(struct visit *v)
 {
     struct http_stream_message m = {0};
@@ -34,13 +35,14 @@ static bool tell_next(struct visit *v)
     return some;
 }
 
-/* What is to go out next. False: nothing now. */
+/* Returns false if there is nothing to send now. */
 static bool fill(struct visit *v)
 {
+    /* The buffer is freed each time, so that thousands of idle streams do not keep the memory of their largest
+     * message. */
     bool some = true;
 
-    buf_deinit(
-        &v->pending); /* thousands of streams wait: none keeps the room of its largest message */
+    buf_deinit(&v->pending);
     v->pending_at = 0;
     if (server_is_ending(v))
         http_stream_end(v->x.stream, "this host is stopping: use another host");

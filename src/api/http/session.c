@@ -32,7 +32,7 @@ static void print_hex(struct buf *out, const struct key32 *key)
     ascii_print_hex(out, bytes_of(key->b, sizeof(key->b)));
 }
 
-/* "SECONDS.HASH" */
+/* The format is "SECONDS.MAC". */
 void session_value(struct buf *out, struct bytes token, kith_time until_us)
 {
     size_t at = out->len;
@@ -80,11 +80,10 @@ bool session_has_key(struct bytes value, struct bytes key, struct bytes token)
     return same;
 }
 
-/* ---- of holders: "HOLDER-SECONDS.HASH" ---- */
+/* ---- cookies for API tokens: "HOLDER-SECONDS.MAC" ---- */
 
 #define HOLDER_LEN (2 * sizeof(struct key32))
 
-/* What its hash is made with. */
 static struct key32 key_of(struct bytes holder_text, struct bytes token)
 {
     struct key32 key;

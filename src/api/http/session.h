@@ -14,13 +14,13 @@
 #define SESSION_US        (7 * 24 * KITH_HOUR)
 #define SESSION_NAME_SIZE 32
 
-/* The cookie's name, of this peer: browsers do not tell the ports of one host apart. */
+/* The cookie's name includes the node id, because browsers share cookies between the ports of a host. */
 void session_name(char ret[SESSION_NAME_SIZE], const struct ulid *self);
 
-/* Its value, good until then (clock_wall_us()). */
+/* Writes the cookie for a client that signed in with the host token. `until_us` is wall-clock time. */
 void session_value(struct buf *out, struct bytes token, kith_time until_us);
 
-/* Whether it was given for this token, and is good still. */
+/* True if the cookie was issued for this token, and has not expired. */
 bool session_holds(struct bytes value, struct bytes token, kith_time now_us);
 
 /* Browsers send a cookie to every port of its host. So it is valid only with its key, which the page keeps in the
@@ -30,7 +30,8 @@ bool session_holds(struct bytes value, struct bytes token, kith_time now_us);
 void session_key(struct buf *out, struct bytes value, struct bytes token);
 bool session_has_key(struct bytes value, struct bytes key, struct bytes token);
 
-/* The cookie of the holder of another token: it names the token's hash, and is valid as long as the token is. */
+/* These write and verify the cookie for an API token. It contains that token's hash, so it is valid only while that
+ * token is. `token` is the host token, from which the MAC key is derived. */
 void session_holder_value(struct buf *out, const struct key32 *holder, struct bytes token,
                           kith_time until_us);
 bool session_holder(struct key32 *ret, struct bytes value, struct bytes token, kith_time now_us);

@@ -21,7 +21,7 @@ void show_members(struct buf *out, struct directory *d)
     json_close(out, ']');
 }
 
-/* Only where there is a list of them: one is what `health` and `output` say. */
+/* Omitted without a check list, since `health` and `output` describe a single check. */
 static void show_checks(struct buf *out, const struct lookup_endpoint *e)
 {
     if (!e->checks_n)

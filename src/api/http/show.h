@@ -3,11 +3,11 @@
 /* The JSON of members and endpoints in Kith's own API, for both lists and streams (docs/openapi.yaml). */
 #include "api/model/directory.h"
 
-/* All of them, as an array. */
+/* Writes the members that the client may see, as an array. */
 void show_members(struct buf *out, struct directory *d);
-/* As an array; NULL: a service that is not there. */
+/* Writes an array, which is empty if `s` is NULL. */
 void show_endpoints(struct buf *out, const struct dir_service *s);
-/* One of this service's. */
+/* `e` must belong to `s`. */
 void show_endpoint(struct buf *out, const struct dir_service *s, const struct lookup_endpoint *e);
 
 /* "name": {"key": "value"} */

@@ -7,7 +7,7 @@
 
 /* ---- escapes ---- */
 
-/* 0, or TARGET_BAD. */
+/* Returns 0 or TARGET_BAD. */
 static int unescape(struct bytes in, bool plus_is_blank, struct bytes *ret, struct arena *mem)
 {
     uint8_t *out = arena_alloc(mem, in.len);
@@ -33,7 +33,7 @@ static int unescape(struct bytes in, bool plus_is_blank, struct bytes *ret, stru
     return wire_text_ok(*ret) ? 0 : TARGET_BAD;
 }
 
-/* What stands before the first such byte, which is taken away with it; all of it when there is none. */
+/* Like strsep(): returns the text before the first separator, or all of it, and advances *rest past the separator. */
 static struct bytes cut(struct bytes *rest, uint8_t at)
 {
     struct bytes head = *rest;
@@ -51,7 +51,7 @@ static struct bytes cut(struct bytes *rest, uint8_t at)
 
 /* ---- path and query ---- */
 
-/* How long it is when its escapes, which are good, are undone. */
+/* The escapes must be valid. */
 static size_t unescaped_len(struct bytes raw)
 {
     size_t len = raw.len;
@@ -70,7 +70,7 @@ static unsigned count(struct bytes in, uint8_t what)
     return n;
 }
 
-/* One each that the path has room for, or the query. */
+/* Returns the number of parts between the separators, capped at `max`. */
 static unsigned fewer(unsigned separators, unsigned max)
 {
     return separators < max ? separators + 1 : max;
@@ -81,13 +81,13 @@ size_t target_room(struct bytes raw)
     unsigned segments = fewer(count(raw, '/'), TARGET_SEGMENTS_MAX);
     unsigned params = fewer(count(raw, '&'), TARGET_PARAMS_MAX);
 
-    /* The path, and two texts of each parameter: each begins where any type may. */
+    /* Allow alignment padding for the path, and for each parameter's name and value. */
     return raw.len + (1 + 2 * params) * ARENA_ROOM(1) +
            ARENA_ROOM(segments * sizeof(struct bytes)) +
            ARENA_ROOM(params * sizeof(struct target_param));
 }
 
-/* Segments are parts of the path: an escaped slash ends none. */
+/* Segments point into the decoded path. An escaped slash does not end a segment. */
 static int read_path(struct target *t, struct bytes path, struct arena *mem)
 {
     size_t at = 0;
@@ -135,7 +135,7 @@ static int add_param(struct target *t, struct bytes raw, struct arena *mem)
     return r ? r : unescape(raw, /* plus_is_blank= */ true, &p->value, mem);
 }
 
-/* Without "http://HOST", as proxies are asked. */
+/* Strips "http://HOST" from a target in absolute form, as sent to proxies. */
 static struct bytes without_host(struct bytes raw)
 {
     static const char *const schemes[] = {"http://", "https://"};
@@ -240,10 +240,10 @@ static bool is_digit(struct bytes text, size_t at)
 
 struct unit {
     const char *name;
-    kith_time nanos; /* of one */
+    kith_time nanos; /* per unit */
 };
 
-/* "ms" before "m": the longest that fits is meant. */
+/* "ms" precedes "m", so that the longest match wins. */
 static const struct unit units[] = {
     {"ns", 1},
     {"us", 1000},
@@ -262,9 +262,9 @@ static const struct unit *unit_at(struct bytes text)
     return NULL;
 }
 
-#define WHOLE_MAX (READ_DURATION_MAX / KITH_SEC * 1000) /* of any unit: more is no honest span */
+#define WHOLE_MAX (READ_DURATION_MAX / KITH_SEC * 1000) /* bounds the integer part, in any unit */
 
-/* One number and its unit; what it says in nanoseconds. 0 or TARGET_BAD. */
+/* Consumes one number and its unit, and converts it to nanoseconds. Returns 0 or TARGET_BAD. */
 static int read_part(struct bytes *text, kith_time *ret)
 {
     kith_time whole = 0, fraction = 0, scale = 1;
@@ -277,7 +277,7 @@ static int read_part(struct bytes *text, kith_time *ret)
     if (at < text->len && text->data[at] == '.') {
         for (at++; is_digit(*text, at); at++, some = true) {
             if (scale >= 1000000)
-                continue; /* finer than anything here */
+                continue; /* ignore digits after the sixth */
             fraction = fraction * 10 + (text->data[at] - '0');
             scale *= 10;
         }

@@ -8,12 +8,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-struct pair_read {            /* of one reading of the files */
-    struct pair_read *before; /* handshakes that began with it may still need it */
+struct pair_read {            /* the result of one load of the files */
+    struct pair_read *before; /* kept until tls_close(), because handshakes may still use it */
     gnutls_pcert_st chain[TLS_CHAIN_MAX];
     unsigned chain_n;
     gnutls_privkey_t key;
-    gnutls_x509_crt_t names; /* the first of the chain, to be asked whom it is for */
+    gnutls_x509_crt_t names; /* for checking host names and the expiry */
 };
 
 struct tls {
@@ -49,7 +49,7 @@ static int read_one(struct buf *ret, const char *path, struct buf *why)
     return r != 0;
 }
 
-/* Whether they belong together; GnuTLS says so when it is given both. */
+/* Checks that the key matches the certificate. GnuTLS does so when both are loaded into credentials. */
 static int check_both(const gnutls_datum_t *certificate, const gnutls_datum_t *key)
 {
     gnutls_certificate_credentials_t both;
@@ -127,7 +127,7 @@ static int check_file(const char *path, struct buf *why)
     return bad;
 }
 
-/* Those that HAProxy reads of a folder. */
+/* scandir() filter for the files that HAProxy loads as certificates. */
 static int is_pair(const struct dirent *entry)
 {
     static const char *const others[] = {".key", ".issuer", ".ocsp", ".sctl"};

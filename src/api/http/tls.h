@@ -13,28 +13,29 @@
 
 #define TLS_FILE_MAX  (256u << 10) /* bytes; chains are a few KiB */
 #define TLS_CHAIN_MAX 8            /* certificates */
-/* As what gnutls calls NORMAL, and nothing that browsers have dropped. */
+/* GnuTLS's defaults, restricted to the protocol versions that browsers still support. */
 #define TLS_PRIORITIES "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2"
 
 struct tls;
 
-/* NULL with the reason in *why. Paths are borrowed until tls_close(). */
+/* Returns NULL with the reason in *why. The paths are borrowed until tls_close(). */
 struct tls *tls_open(const char *certificate, const char *key, struct buf *why);
-void tls_close(struct tls *t); /* may be given NULL; no connection is left */
+void tls_close(struct tls *t); /* accepts NULL; all connections must be closed */
 
-/* 0: connections that come from now on get what is in the files; 1 with the reason in *why. */
+/* Rereads the files for new connections. Returns 0, or 1 with the reason in *why. */
 int tls_reload(struct tls *t, struct buf *why);
 
-/* Whether a file has a certificate and its key, or each file of a folder, as HAProxy wants them. 1 with the reason. */
+/* Checks that a file, or each file in a directory, contains a certificate and its key, as HAProxy requires. Returns
+ * 0, or 1 with the reason in *why. */
 int tls_check(const char *path, struct buf *why);
 
 /* Whether the certificate is for this host name. */
 bool tls_is_for(const struct tls *t, const char *name);
 
-/* When the certificate that is in use ends, by the wall clock; 0: there is none. From any thread. */
+/* Returns the current certificate's expiry in Unix time, or 0 without a certificate. Thread-safe. */
 int64_t tls_ends_s(void);
 
-/* What libmicrohttpd is given (MHD_OPTION_HTTPS_CERT_CALLBACK), as GnuTLS wants it. */
+/* The GnuTLS callback for MHD_OPTION_HTTPS_CERT_CALLBACK. */
 int tls_certificate(gnutls_session_t session, const gnutls_datum_t *issuers, int issuers_n,
                     const gnutls_pk_algorithm_t *kinds, int kinds_n, gnutls_pcert_st **ret,
                     unsigned *ret_n, gnutls_privkey_t *ret_key);

@@ -9,30 +9,31 @@
  */
 #include "api/http/exchange.h"
 
-#define WORKERS_MAX 4 /* reserved at once, in the process */
+#define WORKERS_MAX 4 /* concurrent reservations per process */
 
 typedef void worker_function(void *data);
 
-/* Sets x->worker, and returns its zeroed data. `destroy` frees what they own, in either thread. NULL: there are too
- * many, and the answer says so. */
+/* Sets x->worker, and returns its zeroed data. `destroy` frees what the data owns, and may run in either thread.
+ * Returns NULL after setting a 429 response if there are too many workers. */
 void *worker_reserve(struct exchange *x, size_t size, worker_function *destroy);
 /* The route's handler is called again afterwards, and has to call worker_has_ended() first. Once that is true, more
  * work may be started. */
 void worker_start(struct exchange *x, worker_function *run);
-/* False: the handler returns, and is called again unless the client has gone. */
+/* If this returns false, the handler must return. It is called again unless the client has disconnected. */
 bool worker_has_ended(struct exchange *x);
-/* Not while the work runs. */
+/* Must not be called while the work runs. */
 void *worker_data(const struct exchange *x);
 
-/* Starts work at once that does not count towards WORKERS_MAX: the caller limits it, and need not be an exchange.
- * Takes over `data`, from mem_alloc(). NULL: no thread could be started, and the data are destroyed. */
+/* Starts work that is not tied to an exchange and does not count towards WORKERS_MAX, so the caller must limit it.
+ * Takes ownership of `data`, which comes from mem_alloc(). If no thread can be started, destroys the data and
+ * returns NULL. */
 struct worker *worker_spawn(void *data, worker_function *run, worker_function *destroy);
 /* The data, or NULL while the work runs. */
 void *worker_result(const struct worker *w);
-/* Has the route's handler called again shortly. */
+/* Parks the exchange, so that its handler is called again shortly. */
 void worker_poll(struct exchange *x);
 
-/* For exchange_deinit(), and after worker_spawn(). May be given NULL. */
+/* Drops the caller's reference: for exchange_deinit(), and after worker_spawn(). Accepts NULL. */
 void worker_release(struct worker *w);
 
 #endif

@@ -74,7 +74,7 @@ long api_ask(struct api *a, const char *method, struct bytes body, const char *p
     va_end(args);
     if (a->place->token)
         buf_str(&token, a->place->token);
-    else /* each time: it may have been renewed */
+    else /* reread for each request, because the token may have been renewed */
         api_read_line(&token, a->place->token_file);
     buf_printf(&bearer, "Bearer %s", buf_cstr(&token));
     fetch_now(&a->fetch,
@@ -190,7 +190,8 @@ bool books_get(struct api *a, const struct terms *t, struct cashbook *ret)
         const struct account *account = &t->accounts[i];
 
         stored_read(&ret[i], sizeof(*ret), cashbook_fields, bytes_str(text_in(all, account->name)));
-        if (ret[i].account != account->id) /* of one that was removed while it was polled */
+        /* Left over from an account that was removed during a poll. */
+        if (ret[i].account != account->id)
             ret[i] = (struct cashbook){.account = account->id};
     }
     json_decref(all);

@@ -1,6 +1,6 @@
-/* On one host of the cluster: measures, proposes, moves, and writes what people see. Which host that is goes by
- * rendezvous hashing, so two may take it for their turn for a moment. The desk is written with cas, before each step
- * of a move: whoever loses that does nothing more. */
+/* The decider measures the pools, proposes and executes moves, and publishes the status. It is active on one host,
+ * chosen by rendezvous hashing, so two hosts may briefly both act as the decider. The decision state (the key
+ * `desk`) is therefore written with compare-and-set before each step of a move, and the host that loses stops. */
 #include "addons/earn/daemon/earn_serve.h"
 
 #include "addons/earn/raw_json.h"
@@ -20,7 +20,7 @@
 #define RATES_MAX      (1u << 20)
 #define RATES_EVERY_US (10 * KITH_MIN)
 #define RATES_AGAIN_US KITH_MIN
-#define RATES_LAST_US  (24 * KITH_HOUR) /* then they are missing */
+#define RATES_LAST_US  (24 * KITH_HOUR) /* older rates are discarded */
 
 struct rates_source {
     char name[URL_SIZE], trouble[REMARK_SIZE];
@@ -36,14 +36,14 @@ struct decider {
     struct pool_service pools[PROTOCOLS];
     struct scene scene;
     struct desk desk;
-    struct buf desk_text; /* as it is stored, */
-    uint64_t desk_index;  /* and at which index */
+    struct buf desk_text; /* the stored form of the decision state */
+    uint64_t desk_index;  /* its CAS index */
     struct proposal proposal;
     struct notices notices;
     struct rates_source source;
     money rates[PROTOCOLS];
     struct room_watch room;
-    json_t *status, *report; /* as they were written last */
+    json_t *status, *report; /* last written values */
     char said[REMARK_SIZE];
 };
 
@@ -99,7 +99,7 @@ static void renew_rates(struct decider *d)
     rates_read(d->rates, d->terms.currency, buf_bytes(&s->text));
 }
 
-/* ---- the desk ---- */
+/* ---- decision state ---- */
 
 static bool desk_get(struct decider *d)
 {
@@ -111,7 +111,7 @@ static bool desk_get(struct decider *d)
     return r != KEY_FAILED;
 }
 
-/* `fence`: also when nothing has changed, so that nobody else goes on. */
+/* With `fence`, writes even an unchanged state, so that a competing decider's next write fails. */
 static bool desk_put(struct decider *d, bool fence)
 {
     struct buf text = {0};
@@ -119,7 +119,7 @@ static bool desk_put(struct decider *d, bool fence)
     stored_write(&text, desk_fields, &d->desk);
     bool stored = !fence && bytes_equal(buf_bytes(&text), buf_bytes(&d->desk_text));
 
-    /* A write does not tell its index. */
+    /* The response to a write has no index, so read the key back. */
     if (!stored && key_put(&d->api, "desk", buf_bytes(&text), d->desk_index) == 0 &&
         key_get(&d->api, "desk", &d->desk_text, &d->desk_index) == 0)
         stored = bytes_equal(buf_bytes(&text), buf_bytes(&d->desk_text));
@@ -189,7 +189,8 @@ static void lend_room(struct decider *d)
     carry_out(d, loan);
 }
 
-/* A wish is {"id": MS, "units": {"golem": 3}}; without units it is for the plan. NULL: none, or it is refused. */
+/* Starts the move that the user requested in the key `wish`: {"id": MS, "units": {"golem": 3}}. A request without
+ * units accepts the current proposal. Returns NULL if there is no new request, or if it is refused. */
 static struct reallocation *take_wish(struct decider *d)
 {
     json_t *wish = key_json(&d->api, "wish");
@@ -218,7 +219,7 @@ static struct reallocation *take_wish(struct decider *d)
     return r;
 }
 
-/* ---- what people see ---- */
+/* ---- status, report and alerts ---- */
 
 static void put_if_other(struct decider *d, const char *name, json_t **last, json_t *value)
 {
@@ -238,7 +239,7 @@ static void show(struct decider *d)
     bool news = notices_look(&d->notices, &d->desk, &d->scene, &d->proposal, d->rates);
 
     if (news && key_put_stored(&d->api, "alerts", notices_fields, &d->notices, KEY_ANY) != 0)
-        d->decides = false; /* so they are read again, and raised again */
+        d->decides = false; /* the next round reloads the alerts and raises them again */
     for (size_t i = 0; d->decides && i < d->notices.all_n; i++) {
         if (d->notices.all[i].news)
             api_publish(&d->api, "alert", notice_json(&d->notices.all[i]));
@@ -247,9 +248,9 @@ static void show(struct decider *d)
     put_if_other(d, "status", &d->status, status_json(&o));
 }
 
-/* ---- turns ---- */
+/* ---- main loop ---- */
 
-/* It takes over from whoever decided before. */
+/* Loads the alerts of the previous decider, and forces the status and report to be rewritten. */
 static bool begin_to_decide(struct decider *d)
 {
     struct buf text = {0};
@@ -269,7 +270,7 @@ static bool decide(struct decider *d)
         return false;
     struct reallocation *r = desk_open(&d->desk);
 
-    if (r) { /* before all else, and whatever the settings are */
+    if (r) { /* recover an interrupted move first, even if the settings are invalid */
         reallocation_recover(r);
         carry_out(d, r);
     }

@@ -4,7 +4,7 @@
 
 #include <sodium.h>
 
-/* Without a group it blocks. */
+/* Blocks if `group` is NULL. */
 static void send_request(struct fetch *f, struct http_group *group,
                          const struct fetch_request *request)
 {

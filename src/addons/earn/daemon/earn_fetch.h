@@ -1,27 +1,27 @@
 #ifndef KITH_EARN_DAEMON_FETCH_H
 #define KITH_EARN_DAEMON_FETCH_H
-/* The HTTP requests of kith-earn: their headers and limits, and failures in the words of an account's status. */
+/* HTTP requests of kith-earn. Sets their headers and limits, and words failures for use in an account's status. */
 #include "lib/os/http_client.h"
 
 #define FETCH_BODY_MAX (48u << 20)
 
 struct fetch_request {  /* borrowed until the function returns */
-    const char *method; /* NULL: GET, or POST where there is a body */
+    const char *method; /* NULL: POST if there is a body, otherwise GET */
     const char *url;
     const char *authorization; /* NULL: none */
     struct bytes body;
-    kith_time within_us; /* for all of it, also a body that comes slowly */
+    kith_time within_us; /* for the whole transfer, including the response body */
 };
 
-struct fetch { /* a zeroed one is ready; it keeps its connection */
+struct fetch { /* zero-initialize; reuses its connection */
     struct http_client *client;
-    struct bytes body; /* until the next request */
+    struct bytes body; /* valid until the next request */
     int64_t retry_after_s;
-    long status;     /* 0: there is no answer, */
-    const char *why; /* and this is why */
+    long status;     /* 0 if there was no response */
+    const char *why; /* the reason if status is 0 */
 };
 
-/* When the group returns f->client, pass its response to fetch_ended(). */
+/* Starts a request. When the group returns f->client, pass the response to fetch_finish(). */
 void fetch_start(struct fetch *f, struct http_group *group, const struct fetch_request *request);
 void fetch_ended(struct fetch *f, const struct http_response *response);
 /* Blocks, and returns the status. */

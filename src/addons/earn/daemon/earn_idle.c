@@ -1,6 +1,6 @@
-/* Linux shares a processor first between control groups or sessions (autogroups), and only then between their threads:
- * so all three are told. What a process starts afterwards inherits it. Sources: sched(7), ioprio_set(2), and
- * cgroup-v2.rst of the kernel's documentation. */
+/* Gives the instances of pools idle CPU and I/O priority. Linux divides CPU time first among cgroups or sessions
+ * (autogroups), and only then among their threads, so the priority is set at all three levels. New children inherit
+ * it. Sources: sched(7), ioprio_set(2), and cgroup-v2.rst of the kernel's documentation. */
 #include "addons/earn/daemon/earn_serve.h"
 
 #include "lib/os/file.h"
@@ -45,7 +45,8 @@ static void read_proc(struct buf *ret, long pid, const char *name)
         buf_reset(ret);
 }
 
-/* Only a group that is the instance's alone has its id for a name. Lines are NUMBER:CONTROLLERS:PATH. */
+/* Changes only the instance's own cgroups, which are named after its id. The lines of /proc/PID/cgroup are
+ * NUMBER:CONTROLLERS:PATH. */
 static void rank_group(long pid, const struct rank *rank)
 {
     struct buf text = {0};
@@ -127,7 +128,7 @@ bool idle_keep(struct api *a, const char *service)
         if (sched_getscheduler((pid_t)pid) == (rank.idle ? SCHED_OTHER : SCHED_IDLE))
             rank_process(pid, &rank, 0);
         else if (!some)
-            rank_group(pid, &rank); /* its neighbours may have come or gone */
+            rank_group(pid, &rank); /* sibling cgroups may have been added or removed */
         some = true;
     }
     json_decref(all);

@@ -1,4 +1,4 @@
-/* Room for ordinary services: see earn_serve.h. */
+/* Lends the pools' capacity to ordinary services: see earn_serve.h. */
 #include "addons/earn/daemon/earn_serve.h"
 
 #include "addons/earn/raw_json.h"
@@ -7,13 +7,15 @@
 #include <string.h>
 #include <unistd.h>
 
-#define NO_ROOM   "no host has room" /* how a service's problem begins then */
-#define FIELDS    "name,count,running,spec_id,problem"
-#define LOOK_US   20000
-#define PLACED_US (150 * KITH_MS) /* for its coordinator to hear of new room */
-#define STOP_US   (2 * KITH_MIN)  /* for the instances of a pool to end */
+#define NO_ROOM "no host has room" /* prefix of the `problem` of a service that fits on no host */
+#define FIELDS  "name,count,running,spec_id,problem"
+#define LOOK_US 20000
+/* Time for the service's coordinator to learn of freed capacity. */
+#define PLACED_US (150 * KITH_MS)
+#define STOP_US   (2 * KITH_MIN) /* time for a pool's instances to stop */
 #define START_US                                                                                   \
-    (20 * KITH_SEC) /* after that: a host that had no room is asked again ever more rarely */
+    (20 *                                                                                          \
+     KITH_SEC) /* Time for the service to start after that. Retries on a host that was full back off. */
 
 static bool can_lend(const struct pool_service *s)
 {
@@ -34,7 +36,7 @@ static bool has_no_room(const json_t *service)
     return strncmp(text_in(service, "problem"), NO_ROOM, strlen(NO_ROOM)) == 0;
 }
 
-/* What it asks for: with another version or count it may fit. */
+/* Identifies a service's resource demand. With another version or count, the service may fit. */
 static json_t *demand_of(const json_t *service)
 {
     return json_pack("[s,I]", text_in(service, "spec_id"), (json_int_t)number_in(service, "count"));
@@ -99,7 +101,8 @@ static bool is_stopping(struct api *a, const char *pool)
     return some;
 }
 
-/* NULL: it has room now. Else the service, as it is. A pool that grew before it runs might get the room. */
+/* Returns the service's JSON if it still lacks capacity, otherwise NULL. Waits until the service runs, up to a
+ * timeout, because a pool that is scaled up earlier might take the capacity back. */
 static json_t *wait_for_room(const struct room_watch *w, struct api *a, const char *pool)
 {
     kith_time from_us = clock_now_us(), free_us = from_us;
@@ -120,7 +123,8 @@ static json_t *wait_for_room(const struct room_watch *w, struct api *a, const ch
     }
 }
 
-/* Nobody can tell from outside which instances stand in its way: pools give in turn, twice as many each round. */
+/* The API does not show which instances block the service. So the pools are scaled down one after another, and the
+ * number of lent instances doubles each round. */
 void room_lend(struct room_watch *w, struct api *a, const struct reallocation *loan)
 {
     json_t *waiting = NULL;

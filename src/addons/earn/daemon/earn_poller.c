@@ -1,4 +1,4 @@
-/* Polls the accounts that fall to this host, all at once and each with its own deadline, and writes their books. */
+/* Polls the accounts assigned to this host concurrently, each with its own deadline, and stores their cashbooks. */
 #include "addons/earn/daemon/earn_serve.h"
 
 #include "addons/earn/raw_json.h"
@@ -20,14 +20,14 @@
 #define ALL_SAY_MS 30000
 #define SECRET_MAX 8192
 
-struct flight { /* a poll that is under way */
+struct flight { /* a poll in progress */
     struct account account;
     struct cashbook book;
     struct poll poll;
     struct fetch fetch;
-    struct buf secret; /* its two lines, each with a NUL */
+    struct buf secret; /* the two lines of the secret file, each NUL-terminated */
     kith_time began_us;
-    bool landed; /* its book is still to be written */
+    bool landed; /* only the cashbook remains to be stored */
 };
 
 struct poller {
@@ -37,7 +37,7 @@ struct poller {
     struct terms terms;
     struct cashbook books[ACCOUNTS_MAX];
     bool runs_here[PROTOCOLS]; /* a pool may have instances on this host */
-    kith_time idle_us;         /* when these are looked at next */
+    kith_time idle_us;         /* next check of those instances' priority */
 };
 
 /* ---- secrets ---- */
@@ -47,7 +47,8 @@ static void secret_path(char path[PATH_MAX], const struct poller *p, const struc
     snprintf(path, PATH_MAX, "%s/%.*s", p->api.place->directory, NAME_SIZE, a->name);
 }
 
-/* Each line is a word of printable ASCII, so that it cannot end the header that it goes into. */
+/* Splits in place, dropping a BOM, spaces and CRs. Rejects anything but printable ASCII, which prevents HTTP header
+ * injection. */
 static bool split_lines(struct buf *secret)
 {
     size_t kept = 0, mark = bytes_starts(buf_bytes(secret), bytes_str("\xef\xbb\xbf")) ? 3 : 0;
@@ -65,7 +66,7 @@ static bool split_lines(struct buf *secret)
     return true;
 }
 
-/* False: the poll's trouble says why. */
+/* On failure, sets the poll's error message and returns false. */
 static bool read_secret(const struct poller *p, struct flight *f)
 {
     enum secrecy use = adapters[f->account.protocol]->secret;
@@ -74,7 +75,8 @@ static bool read_secret(const struct poller *p, struct flight *f)
     struct stat s;
 
     secret_path(path, p, &f->account);
-    buf_reserve(&f->secret, SECRET_MAX + 2); /* so that it is never copied elsewhere */
+    /* No reallocation may leave a copy of the secret behind. */
+    buf_reserve(&f->secret, SECRET_MAX + 2);
     if (use == SECRET_NONE || stat(path, &s) != 0)
         wrong = use == SECRET_NEEDED ? "does not exist" : NULL;
     else if (s.st_mode & (S_IRWXG | S_IRWXO))
@@ -89,7 +91,7 @@ static bool read_secret(const struct poller *p, struct flight *f)
     return !wrong;
 }
 
-/* Tells the other hosts which secrets are here (+NAME) and which are not (-NAME), if `told` does not say so already. */
+/* Publishes which secrets this host has (+NAME) and lacks (-NAME), unless `published` is already up to date. */
 static void tell_secrets(struct poller *p, json_t *told)
 {
     struct buf names = {0};
@@ -117,7 +119,7 @@ static void send_next(struct poller *p, struct flight *f)
     struct buf path = {0}, body = {0}, url = {0}, header = {0};
     const struct adapter_step *step = poll_request(&f->poll, &path, &body);
 
-    if (step->of_chain) /* some have their key in the path */
+    if (step->of_chain) /* some RPC providers expect the API key in the path */
         buf_printf(&url, "%s%s", f->account.rpc, key + strlen(key) + 1);
     else
         buf_printf(&url, "%s%s", f->account.url, buf_cstr(&path));
@@ -135,7 +137,7 @@ static void send_next(struct poller *p, struct flight *f)
     buf_deinit(&header);
 }
 
-/* An older account reaches the same node, by another address. Then the poll's trouble says so. */
+/* True if an older account reaches the same node through another address. Then sets the poll's error message. */
 static bool is_counted_already(const struct poller *p, struct flight *f)
 {
     for (size_t i = 0; i < p->terms.accounts_n && f->poll.reading.node[0]; i++) {
@@ -248,7 +250,8 @@ static bool is_still_wanted(const struct terms *t, const struct account *a)
     return false;
 }
 
-/* One that cannot be written now stays, and its account is not polled again meanwhile. */
+/* Stores the results of finished polls. If a write fails, the job is kept for a retry, and its account is not polled
+ * meanwhile. */
 static void write_books(struct poller *p)
 {
     for (struct flight **f = p->flights; f < p->flights + ACCOUNTS_MAX; f++) {
@@ -266,7 +269,7 @@ static void write_books(struct poller *p)
     }
 }
 
-/* ---- whose turn it is ---- */
+/* ---- assignment of accounts to hosts ---- */
 
 static bool has_said(const json_t *secrets, const json_t *host, char sign, const struct account *a)
 {
@@ -281,7 +284,8 @@ static bool has_said(const json_t *secrets, const json_t *host, char sign, const
     return false;
 }
 
-/* Those that have its secret come first; where none has, one of all says so. */
+/* Prefers hosts that have the account's secret. If none has, picks among all hosts, so that one reports the missing
+ * secret. */
 static bool is_mine(const struct poller *p, const struct account *a, const json_t *hosts,
                     const json_t *secrets)
 {
@@ -301,7 +305,8 @@ static bool is_mine(const struct poller *p, const struct account *a, const json_
     bool mine = strcmp(whose, p->api.place->host) == 0;
 
     json_decref(able);
-    /* Of a new account each host knows first that it has the secret itself. */
+    /* For a new account, each host at first knows only of its own secret. Wait for the others' reports, so that they
+     * do not all poll it. */
     return mine && (a->host[0] || all_said || clock_wall_us() / KITH_MS - a->id > ALL_SAY_MS);
 }
 
@@ -315,7 +320,7 @@ static void start_what_is_due(struct poller *p, const struct pool_sight sights[P
         tell_secrets(p, secrets);
         for (size_t i = 0; i < p->terms.accounts_n; i++) {
             const struct account *a = &p->terms.accounts[i];
-            /* One that was tried in the future is of a clock that was wrong. */
+            /* A last attempt in the future was recorded with a wrong clock. */
             bool due = p->books[i].next_s <= s.now_s || p->books[i].tried_s > s.now_s + HOUR_S;
 
             if (due && !scene_rests(&s, i) && is_mine(p, a, hosts, secrets))

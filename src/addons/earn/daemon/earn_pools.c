@@ -1,4 +1,4 @@
-/* The services that run earning nodes: how they are found, and the commands that change them. */
+/* Queries and resizes pools, which are the services that run earning nodes. */
 #include "addons/earn/daemon/earn_serve.h"
 
 #include "addons/earn/raw_json.h"
@@ -15,7 +15,7 @@
 
 #define SAY(a, ...) (text_keep_printf((a)->why, REMARK_SIZE, __VA_ARGS__), false)
 
-/* *ret_problem, which may be NULL, is why it is not at its count. */
+/* The optional `ret_problem` receives the reason why the service is not at its count. */
 static bool service_get(struct api *a, const char *name, struct pool_service *ret,
                         char *ret_problem)
 {
@@ -65,7 +65,7 @@ bool pools_get(struct api *a, const struct terms *t, struct pool_service ret[PRO
 
 /* ---- commands ---- */
 
-/* On a majority's disks, so that it does not turn up after another host has put it back. */
+/* Wait until a majority has stored the command, so that it cannot take effect after another host has rolled it back. */
 #define ACK "?ack=majority&timeout=2s"
 
 bool pool_scale(struct api *a, const char *service, int64_t count, const char *cause)
@@ -80,7 +80,7 @@ bool pool_scale(struct api *a, const char *service, int64_t count, const char *c
     return status == 202;
 }
 
-/* No command changes a limit alone: the service is applied as it is, but for that. */
+/* No command changes only a limit, so this reapplies the service file with the new CPU limit. */
 static bool limit(struct api *a, const char *service, int64_t millis)
 {
     struct arena mem = {0};
@@ -116,7 +116,7 @@ static bool set(struct api *a, const struct pool_step *step, int64_t value, cons
 
 bool pool_put_back(struct api *a, const struct pool_step *step, const char *cause)
 {
-    /* A service that refuses this refused the step as well, or has become another one since. */
+    /* If the rollback is refused, then either the step was refused too, or the service has been replaced since. */
     struct pool_service is;
 
     if (set(a, step, step->from, cause) || a->fetch.status == 404 || a->fetch.status == 409)

@@ -15,20 +15,20 @@
 
 /* Runs the service until SIGTERM or SIGINT. Returns the exit status. */
 int earn_serve(const struct api_place *place);
-bool earn_ends(void); /* the service was told to */
-/* Reads the settings. False: a->why says why not. `ret_json` and `ret_index` may be NULL. */
+bool earn_ends(void); /* true after SIGTERM or SIGINT */
+/* Loads the settings. On failure, sets a->why. `ret_json` and `ret_index` may be NULL. */
 bool terms_get(struct api *a, struct terms *ret, json_t **ret_json, uint64_t *ret_index);
 
-/* ---- earn_poller.c, earn_decider.c: until earn_ends() ---- */
+/* ---- earn_poller.c, earn_decider.c: both run until earn_is_stopping() ---- */
 
 void poller_run(const struct api_place *place);
 void decider_run(const struct api_place *place);
 
 /* ---- earn_idle.c ---- */
 
-/* Has the instances of a service on this host run only when nothing else wants the processor or the disk. One
- * that is to end gets its priority back: else it would keep its room the longer, the more that is needed. False: this
- * host has none. */
+/* Gives the service's local instances idle CPU and I/O priority. A stopping instance gets normal priority back;
+ * otherwise it would be slowest to release its capacity just when the host is busiest. Returns false if this host
+ * has no instance. */
 bool idle_keep(struct api *a, const char *service);
 
 /* ---- earn_pools.c ---- */
@@ -36,41 +36,45 @@ bool idle_keep(struct api *a, const char *service);
 struct pool_service {
     int64_t count, running, healthy, limit_millis;
     bool there, every_host;
-    bool claims; /* it takes room that others may need */
+    bool claims; /* it reserves capacity that other services may need */
 };
 
-/* False: the daemon does not answer. */
+/* Returns false if a request to the daemon fails. */
 bool pools_get(struct api *a, const struct terms *t, struct pool_service ret[PROTOCOLS],
                struct pool_sight ret_sights[PROTOCOLS]);
-/* False: a->why says why not. A service that is gone needs nothing put back. */
+/* On failure, these set a->why. Rolling back a deleted service succeeds. */
 bool pool_put_back(struct api *a, const struct pool_step *step, const char *cause);
 bool pool_scale(struct api *a, const char *service, int64_t count, const char *cause);
 
-/* Sets the step's `to`, and waits until it holds. `hindrance` is asked meanwhile for a reason to give up, or NULL. */
+/* Resizes the pool to step->to, and waits for the change to take effect. Meanwhile it polls `abort_reason`, which
+ * returns NULL to keep waiting. */
 bool pool_change(struct api *a, const struct pool_step *step, const char *cause, int64_t patience_s,
                  const char *(*hindrance)(void *arg), void *arg);
 
-/* ---- earn_loan.c ----
+/*
+ * ---- earn_loan.c ----
  *
- * Ordinary services have priority 0 unless their file says more, which is the lowest, and equals never displace each
- * other. So when one finds no room, pools are scaled down until it has some, and then up again: those of their
- * instances that still fit start again, and the others wait for room, as displaced ones do. */
+ * Ordinary services default to the lowest priority, 0, and services of equal priority never preempt each other. So
+ * when an ordinary service lacks capacity, the pools are scaled down until it fits, and then scaled up again. Pool
+ * instances that still fit restart, and the others wait for capacity like preempted instances.
+ */
 
-struct room_watch { /* a zeroed one has seen nothing */
-    json_t
-        *in_vain; /* services for which all that the pools have was too little, as they were then */
+/* `unsatisfiable` maps each service that did not fit even with the pools empty to its version and count at that
+ * time. */
+struct room_watch { /* zero-initialize */
+    json_t *in_vain;
     char wanting[NAME_SIZE];
 };
 
-/* Whether w->wanting is an ordinary service that has no room, and the pools have some to give. */
+/* True if an ordinary service lacks capacity and the pools can lend some. Stores the service's name in w->borrower. */
 bool room_is_wanted(struct room_watch *w, struct api *a, const struct terms *t,
                     const struct pool_service pools[PROTOCOLS]);
-/* What is to be put back, whatever is lent. */
+/* Records the current counts of the pools that can lend, to be restored after the loan. */
 void room_loan_begin(struct reallocation *ret, const struct room_watch *w, const struct terms *t,
                      const struct pool_service pools[PROTOCOLS], int64_t now_s);
 void room_lend(struct room_watch *w, struct api *a, const struct reallocation *loan);
 
-/* ---- earn_status.c: what people see; new references ---- */
+/* ---- earn_status.c: output for users; all return new references ---- */
 
 struct overview {
     const struct scene *scene;

@@ -29,14 +29,15 @@ enum setting_kind {
     AS_URL,
     AS_SOURCE,
     AS_CONTRACT,
+    /* not parsed through the table */
     AS_OWN,
 };
 
-struct setting { /* a table ends with one that has no name */
+struct setting { /* an entry without a name terminates a table */
     const char *name;
     enum setting_kind kind;
     size_t at;
-    const char *usual; /* "": none, or the protocol's */
+    const char *usual; /* "": no default, or one that depends on the protocol */
     int64_t least, most;
     const char *wants, *meaning;
 };
@@ -152,7 +153,7 @@ static bool is_text_of(enum setting_kind kind, const char *text)
     }
 }
 
-/* Negative: it is none. */
+/* Returns a negative value if the text is invalid. */
 static int64_t number_of(enum setting_kind kind, struct bytes text)
 {
     uint64_t n;
@@ -307,7 +308,8 @@ static bool is_complete(const struct account *a, const json_t *object, char *why
     return true;
 }
 
-/* Then its earnings would be counted twice. Accounts of Grass differ in their secrets alone. */
+/* Two accounts for one node would count its earnings twice. Grass accounts differ only in their secrets, so they
+ * cannot be compared here. */
 static bool is_same_node(const struct account *a, const struct account *b)
 {
     if (a->protocol != b->protocol || a->protocol == PROTOCOL_GRASS)

@@ -1,21 +1,23 @@
 #ifndef KITH_EARN_DAEMON_SETTINGS_H
 #define KITH_EARN_DAEMON_SETTINGS_H
 /*
- * The key kith/earn/settings: what people typed, as strings in a JSON object.
+ * Parses the key kith/earn/settings, a JSON object that holds the user's input as strings:
  *
- *     {"currency": "EUR", "protocols": {"golem": {"max": "8"}}, "accounts": {"nas": {"protocol": "storj", ...}}}
+ *     {"currency": "EUR", "protocols": {"golem": {"max": "8"}},
+ *      "accounts": {"nas": {"protocol": "storj", ...}}}
  */
 #include "addons/earn/adapter.h"
 
 #include <jansson.h>
 
-/* With the defaults for all that is not said; NULL says nothing. False: *why names the first thing that is wrong. */
+/* Omitted settings get their defaults, and `settings` may be NULL. On failure, `why` describes the first error. */
 bool settings_read(struct terms *ret, const json_t *settings, char why[REMARK_SIZE]);
 
-/* Every setting of all (protocol -1) or of a protocol: rows with setting, value and meaning. */
+/* Appends a {setting, value, meaning} row for each setting of a protocol, or for each global setting if `protocol`
+ * is -1. */
 void settings_list(json_t *rows, const json_t *settings, int protocol);
 
-int protocol_named(const char *name); /* -1: there is none */
+int protocol_named(const char *name); /* -1 if unknown */
 #define PROTOCOL_NAMES "golem, grass, storj or streamr"
 
 #endif

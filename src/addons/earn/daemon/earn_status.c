@@ -1,5 +1,4 @@
-/* What people and programs see of earning, as JSON. Amounts are strings with all their decimals; one that is not known
- * is null. */
+/* Renders the status and the earnings report as JSON. Amounts are strings with full precision, or null if unknown. */
 #include "addons/earn/daemon/earn_serve.h"
 
 #include "addons/earn/month_forecast.h"
@@ -17,7 +16,7 @@ static const char *const sum_names[SUMS] = {"today",    "month",        "held", 
 struct sums {
     money of[SUMS];
     bool unknown[SUMS];
-    bool silent; /* of a protocol: none of its accounts has ever answered */
+    bool silent; /* for a protocol: none of its accounts has ever responded */
 };
 
 static json_t *taken_from(struct buf *text)
@@ -89,7 +88,7 @@ static struct sums sums_of_account(const struct scene *s, size_t account)
     struct month_forecast f = month_forecast(b, scale, s->now_s);
     money month = cashbook_month(b, month_of(s->now_s));
 
-    if (scene_rests(s, account) || (!b->at_s && b->failures)) /* nothing more is to come */
+    if (scene_rests(s, account) || (!b->at_s && b->failures)) /* no further earnings are expected */
         f = (struct month_forecast){true, true, month, month, month};
     return (struct sums){
         .of = {cashbook_day(b, s->now_s / DAY_S), month, b->last.held, b->last.owed, f.expected,
@@ -138,7 +137,7 @@ static void add_once(json_t *list, const char *text)
         json_array_append_new(list, json_string(text));
 }
 
-/* NULL: it has no account. */
+/* Returns NULL if the protocol has no account. */
 static json_t *protocol_json(const struct overview *o, enum protocol protocol, struct sums *ret)
 {
     const struct scene *s = o->scene;
@@ -178,7 +177,7 @@ static json_t *protocol_json(const struct overview *o, enum protocol protocol, s
     return NULL;
 }
 
-/* False: the rate is missing, and nothing was added. */
+/* Converts `s` at `rate` and adds it to *total. Returns false, and adds nothing, if the rate is missing. */
 static bool add_worth(struct sums *total, const struct sums *s, unsigned scale, money rate)
 {
     worth values[SUMS];
@@ -308,7 +307,7 @@ json_t *status_json(const struct overview *o)
 {
     const struct scene *s = o->scene;
     json_t *accounts = json_array(), *moves = json_array(), *alerts = json_array();
-    /* By the minute: it is written when it is another. */
+    /* The time is rounded down to a minute, because every change of the status causes a write. */
     json_t *status =
         json_pack("{s:I,s:s,s:s,s:o}", "at_s", (json_int_t)s->now_s / 60 * 60, "decider", o->host,
                   "currency", s->terms->currency, "rates_trouble", text_or_null(o->rates_trouble));
