@@ -1,8 +1,9 @@
 #ifndef KITH_CONTROL_NETWORK_ATTACHMENT_H
 #define KITH_CONTROL_NETWORK_ATTACHMENT_H
 /*
- * Who may reach whom. Two containers may if they share a network. They share one if both list its name, and they are in
- * the same stack or one of them lists it as external. Two stacks that use one name by accident therefore stay apart.
+ * Decides which containers may reach each other: those that share a network. Two containers share a network if both
+ * list its name, and they are in the same stack or one of them lists it as external. Two stacks that use one name by
+ * accident therefore stay apart.
  */
 #include "core/wire/gen/service.h"
 #include "lib/base/arena.h"
@@ -16,15 +17,15 @@ static inline bool spec_is_private(const struct service_spec *spec)
  * lists no network is on the default network of its stack. */
 struct network_attachment attachment_of(const struct service_spec *spec, struct arena *mem);
 
-/* Whether `a` is on this network of a service of `stack`. */
+/* Whether `a` is attached to `network`, which a service of `stack` lists. */
 bool attachment_is_on(const struct network_attachment *a, struct bytes stack,
                       const struct network_use *network);
 bool attachments_share(const struct network_attachment *a, const struct network_attachment *b);
-/* Whether both can have one link group. */
+/* Whether the stacks and network lists are equal, so that the containers can share a link group. */
 bool attachments_match(const struct network_attachment *a, const struct network_attachment *b);
 bool attachment_is_internal(const struct network_attachment *a);
 
-/* The default host name of a container, 12 characters as with Docker; in mem. */
+/* The default host name of a container, 12 characters as with Docker. Allocated in `mem`. */
 struct bytes attachment_hostname(const struct ulid *instance, struct arena *mem);
 
 /* A copy in lower case; empty if the text cannot be a name in DNS and /etc/hosts. */

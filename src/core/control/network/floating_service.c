@@ -22,7 +22,7 @@ static struct bytes name_of(const char *address, struct arena *mem)
     return bytes_str(name);
 }
 
-/* ${$} keeps a dollar sign from starting a variable. */
+/* Builds an argument list. Each dollar sign is escaped as ${$}, so that it does not start a variable. */
 static const struct bytes *words(const char *const *list, uint32_t n, struct arena *mem)
 {
     struct bytes *all = arena_array(mem, n, sizeof(*all));
@@ -38,7 +38,8 @@ static const struct bytes *words(const char *const *list, uint32_t n, struct are
     return all;
 }
 
-/* A host without an ingress would delay a failover. `require` has no alternatives, so a list becomes `prefer`. */
+/* Steers the service to ingress hosts, because any other host would delay a failover. `require` cannot express
+ * alternatives, so several selectors become `prefer`. */
 static void place(struct service_spec *spec, const struct floating_order *order, struct arena *mem)
 {
     struct pair *tags = arena_array(mem, order->hosts_n, sizeof(*tags));

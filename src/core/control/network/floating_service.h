@@ -1,26 +1,27 @@
 #ifndef KITH_CONTROL_NETWORK_FLOATING_SERVICE_H
 #define KITH_CONTROL_NETWORK_FLOATING_SERVICE_H
 /*
- * The service that holds a floating address for the ingress. Its name follows from the address, and a lease belongs to
- * a service's name, so no two hosts hold one address. workload/runner/floating.h is its program.
+ * Builds the specification of the service that holds a floating address for the ingress. The name is derived from the
+ * address, and a lease belongs to a service's name, so no two hosts hold one address. The service runs
+ * workload/runner/floating.h.
  */
 #include "core/wire/gen/service.h"
 #include "lib/base/arena.h"
 
-/* The program creates it, with $KITH_FENCE appended, once traffic arrives at its host. */
+/* The program creates this file, with $KITH_FENCE appended, once traffic arrives at its host. */
 #define FLOATING_HELD_FILE "held-"
 
 struct floating_order {
     const char *address;          /* as inet_ntop() writes it */
     const char *interface, *hook; /* may be empty */
-    uint16_t port;                /* of the ingress, for HTTP */
-    const struct bytes *hosts;    /* of the ingress, as in ingress_settings */
+    uint16_t port;                /* the ingress's HTTP port */
+    const struct bytes *hosts;    /* ingress host selectors, as in ingress_settings */
     uint32_t hosts_n;
     const struct pair *secrets; /* the hook's variables, and the names of their secrets */
     uint32_t secrets_n;
 };
 
-/* *ret borrows from the order and from mem. */
+/* *ret borrows from `options` and from `mem`. */
 void floating_service_fill(struct service_spec *ret, const struct floating_order *order,
                            struct arena *mem);
 

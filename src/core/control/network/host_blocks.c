@@ -59,7 +59,7 @@ const struct host_claim *host_claims_find(const struct host_claims *all, const s
     return NULL;
 }
 
-/* Takes the first free block from the node's hash on. `count`: there is none. */
+/* Reserves a block by linear probing from the node's hash. Returns its index, or `count` if all are taken. */
 static uint32_t take_free(bool *taken, uint32_t count, const struct ulid *node)
 {
     uint32_t first = (uint32_t)(hash64(ulid_bytes(node)) % count);

@@ -94,7 +94,8 @@ static bool is_used(struct catalog *c)
 
 /* ---- this host's row ---- */
 
-/* The table drops packets from the range that arrive on other links, so it would cut such a host off. */
+/* Finds a member whose address is inside the private range. Such a host would become unreachable, because the
+ * nftables rules drop packets from the range that arrive on other links. */
 static const struct member *member_in_range(const struct catalog *c, struct network_range range)
 {
     for (const struct member *m = members_first(c->members); m; m = members_next(c->members, m)) {
@@ -126,8 +127,8 @@ static void find_problem(struct network *n, const struct member *inside, uint32_
         buf_append(out, n->status.problem.data, n->status.problem.len);
 }
 
-/* Hosts with different ranges cannot reach each other. The range of the oldest claim counts, unless most hosts have
- * this host's: that is how a changed --network-range takes effect. */
+/* Hosts with different ranges cannot reach each other. Reports a problem if most live hosts have another range than
+ * this one; in a tie, the older claim wins. This lets a changed --network-range take effect. */
 static void compare_ranges(const struct network *n, const struct catalog *c,
                            const struct host_claims *hosts, int64_t claimed_ms, struct buf *out)
 {
@@ -196,7 +197,7 @@ static void write_row(struct network *n, struct context *c, struct turn *t,
         effect_log(t->out, LOG_INFO_, "private networks work on this host again");
 }
 
-/* Returns this host's block; 0: it has none. */
+/* Keeps or claims a block and updates this host's row. Returns the block, or 0 if there is none. */
 static uint32_t claim(struct network *n, struct context *c, struct turn *t, struct arena *mem)
 {
     struct host_claims hosts = host_claims_read(&c->catalog, t->state, n->range, mem);

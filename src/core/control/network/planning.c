@@ -13,6 +13,7 @@
 
 #define MESH_BASE 0x7f4d0000u /* 127.77.0.0, see mesh_addresses.h */
 
+/* Classes of backends, best first. */
 enum rank { RANK_SERVES, RANK_HEALTHY, RANK_RUNS, RANK_STOPS, RANK_UNATTENDED, RANK_NONE };
 
 struct container {
@@ -25,7 +26,7 @@ struct builder {
     struct planning *in;
     const struct catalog *catalog;
     struct network_plan *plan;
-    const struct container *containers; /* of all hosts, grouped by service */
+    const struct container *containers; /* cluster-wide, grouped by service */
     uint32_t containers_n;
     struct buf members, names, redirects, ports, confined;
 };
@@ -200,7 +201,7 @@ static int compare_ports(const void *a, const void *b)
                              &((const struct plan_port *)b)->at);
 }
 
-/* `ports` ends with the older claims on the same port number. */
+/* Whether `at` conflicts with an older claim. Those on the same port number are at the end of `ports`. */
 static bool is_taken(const struct plan_port *ports, uint32_t n, const struct host_port *at)
 {
     for (; n && ports[n - 1].at.port == at->port && ports[n - 1].at.protocol == at->protocol; n--) {
@@ -263,11 +264,11 @@ static void finish_services(struct builder *b, struct plan_service *list)
     }
 }
 
-/* ---- what one link group reaches ---- */
+/* ---- addresses and names per link group ---- */
 
 struct ranked_name {
     struct plan_name name;
-    bool foreign; /* of another stack: hidden by an equal name of the container's own stack */
+    bool foreign; /* from another stack: shadowed by the same name in the container's own stack */
 };
 
 static void add_name(struct builder *b, struct ranked_name one, struct bytes text)
@@ -364,9 +365,9 @@ static void finish_names(struct builder *b)
     b->plan->names_n = kept;
 }
 
-/* ---- what one container reaches ---- */
+/* ---- links and mesh redirects per container ---- */
 
-/* NULL: there is no such private service, or the container shares no network with it. */
+/* Returns NULL if there is no such private service, or the container shares no network with it. */
 static const struct private_service *
 reachable(const struct builder *b, const struct network_attachment *from, struct bytes name)
 {
@@ -400,7 +401,7 @@ static void redirect(struct builder *b, const struct container *c, const struct 
         PUSH(&b->redirects, one);
 }
 
-/* ${mesh.NAME} of a service that it needs or wants. */
+/* Adds the redirects behind ${mesh.NAME} for the container's `needs` or `wants`. */
 static void redirect_named(struct builder *b, const struct container *c, const struct bytes *names,
                            uint32_t n)
 {
@@ -424,7 +425,8 @@ static uint16_t mesh_port(const struct service_spec *spec)
     return 0;
 }
 
-/* The mesh port of a service address leads to HAProxy, once that listens. */
+/* Redirects the mesh port of each reachable service address to HAProxy once it listens, or always if the service has
+ * an allow list. */
 static void redirect_neighbours(struct builder *b, const struct container *c)
 {
     for (uint32_t k = 0; k < b->in->services->count; k++) {
@@ -494,7 +496,7 @@ struct guarded {
     struct bytes stack;
 };
 
-/* All addresses of this host's mesh that lead to a private service, those for single callers too. */
+/* Collects this host's mesh addresses that lead to a private service, including per-caller addresses. */
 static const struct guarded *fill_guarded(struct builder *b)
 {
     struct mesh_addresses *mesh = b->in->context->mesh;

@@ -1,20 +1,21 @@
 #ifndef KITH_CONTROL_NETWORK_PLANNING_H
 #define KITH_CONTROL_NETWORK_PLANNING_H
 /*
- * From rows to the plan of this host: peers, who may reach whom, backends, published ports and names.
+ * Computes this host's network plan from the cluster state: tunnel peers, reachability, backends, published ports and
+ * names.
  *
- * A service address leads to the best class of instances that exists: those that serve, other healthy ones, running
- * ones (members of a group need each other to become healthy), stopping ones, and last those whose kithd is down while
- * their host still answers. A published port prefers the backends of this host, which see the client's address.
+ * A service address is routed to the best class of instances that exists: serving, otherwise healthy, running (members
+ * of a group need each other to become healthy), stopping, and last those whose kithd is down while their host still
+ * responds. A published port prefers local backends, which see the client's address.
  *
- * A container counts only while its address is in the block that its host holds.
+ * A container is included only while its address is in the block that its host holds.
  */
 #include "core/control/catalog/lost.h"
 #include "core/control/endpoints/endpoint_set.h"
 #include "core/control/network/host_blocks.h"
 #include "core/control/network/service_addresses.h"
 
-/* For so long after a host is declared dead, this host probes whether only its kithd is gone. */
+/* How long a host that was declared dead is probed, in case only its kithd is down. */
 #define PLANNING_PROBE_US (60 * KITH_SEC)
 
 struct planning {
@@ -25,9 +26,8 @@ struct planning {
     const struct host_claims *hosts;
     const struct private_services *services;
     struct arena *mem;
-    kith_time at_us; /* lowered to when the plan may differ although no row has changed */
-    bool
-        uses_mesh; /* result: a container of this host shares a network with a service in the mesh */
+    kith_time at_us; /* output: lowered to when the plan may change without a row change */
+    bool uses_mesh;  /* output: a local container shares a network with a service in the mesh */
 };
 
 /* Fills the lists of *plan, whose range and block are set. They borrow from mem and the catalog. */

@@ -13,7 +13,7 @@
 
 struct pool {
     struct network_range range;
-    uint8_t *indexes; /* a bit for each */
+    uint8_t *indexes; /* bitmap of the address indexes in use */
     bool ports[2][ASSIGNED_PORTS];
     int64_t now_ms;
     struct arena *mem;
@@ -47,7 +47,7 @@ static bool take_ports(struct pool *p, const struct published_port *want, uint32
     return true;
 }
 
-/* What its row claims, as far as no older claim has it. */
+/* Reserves the address and ports recorded in the service's row, unless they are already reserved. */
 static void keep_claims(struct pool *p, struct private_service *s, uint16_t *ports)
 {
     if (!take_index(p, s->row.index))
@@ -65,7 +65,8 @@ static void keep_claims(struct pool *p, struct private_service *s, uint16_t *por
     }
 }
 
-/* A new claim is younger than all others, so it never displaces one that this host does not know yet. */
+/* Assigns the address and ports that are still missing. A new address claim gets the current time, so it never wins
+ * against one that this host has not received yet. */
 static void claim_rest(struct pool *p, struct private_service *s, uint16_t *ports)
 {
     const struct network_spec *spec = &s->spec->network;

@@ -9,7 +9,8 @@
 #define AVOID_REFUSED (1 * KITH_SEC)
 #define AVOID_FAILED  (60 * KITH_SEC)
 #define AVOID_LONGEST                                                                              \
-    (10 * KITH_MIN) /* after failures; after refusals AVOID_FAILED: asking costs nothing */
+    (10 *                                                                                          \
+     KITH_MIN) /* Maximum backoff after failures. After refusals the maximum is AVOID_FAILED, because retrying is cheap. */
 #define AVOIDS_MAX 4096
 
 struct avoid {
@@ -19,27 +20,29 @@ struct avoid {
     uint32_t tries;
 };
 
-struct avoids { /* a zeroed one is valid and empty */
+struct avoids { /* zero-initialize for an empty set */
     struct avoid *items;
     size_t count;
 };
 
 void avoids_deinit(struct avoids *a);
-void avoids_forget(struct avoids *a, kith_time now_us); /* those that are long over */
+/* Drops entries whose backoff ended at least AVOID_LONGEST ago. */
+void avoids_forget(struct avoids *a, kith_time now_us);
 
-/* The host that a placement names is to be avoided for its slot; counts once for each instance. */
+/* Starts a backoff for the placement's host and slot, with `wait_us` as the initial delay. Repeated calls for the
+ * same instance are ignored. */
 void avoid_host(struct avoids *a, const struct placement *p, kith_time wait_us, kith_time now_us);
-/* The slot's volumes have come to that host, so it is asked at once, whatever it has refused before. */
+/* Clears the backoff of `node` for the slot. Used when the slot's volumes have moved there. */
 void avoid_pardon(struct avoids *a, const struct placement *p, const struct ulid *node);
-/* Those of one slot, if there are AVOIDED_MAX at most: to be asked about thousands of hosts. */
+/* The entries of one slot, collected once so that checking thousands of hosts is cheap. */
 #define AVOIDED_MAX 16
 struct avoided {
     const struct avoid *items[AVOIDED_MAX];
-    uint32_t count; /* AVOIDED_MAX + 1: more */
+    uint32_t count; /* AVOIDED_MAX + 1 if `items` overflowed */
 };
 struct avoided avoids_of_slot(const struct avoids *a, const struct ulid *service,
                               const struct slot *slot);
-/* `at_us` is lowered to when it no longer is. */
+/* If the host is avoided, also lowers *at_us to the end of the backoff. */
 bool is_avoided(const struct avoids *a, const struct ulid *service, const struct slot *slot,
                 const struct ulid *node, kith_time now_us, kith_time *at_us);
 

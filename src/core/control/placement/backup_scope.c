@@ -15,7 +15,7 @@ static struct backup_scope begin(const struct slot *slot, struct backup_part *pa
     return scope;
 }
 
-/* False: the slot has never started. */
+/* Returns false if the slot has never started. */
 static bool add_directory(struct backup_scope *scope, struct backup_part *parts,
                           const struct catalog *c, const struct service_spec *spec,
                           const struct placement *p)
@@ -34,7 +34,7 @@ static bool add_directory(struct backup_scope *scope, struct backup_part *parts,
     return true;
 }
 
-/* False: one of them has not been created yet. */
+/* Returns false if a volume has not been created yet, or if there are too many. */
 static bool add_volumes(struct backup_scope *scope, struct backup_part *parts,
                         const struct catalog *c, const struct service_spec *spec, struct arena *mem)
 {
@@ -56,7 +56,7 @@ static bool add_volumes(struct backup_scope *scope, struct backup_part *parts,
     return true;
 }
 
-/* A stopped service wants no slot, and its data still count. */
+/* Uses the configured count: a stopped service wants no slots, but its data still needs backups. */
 static bool is_counted(const struct service *s, const struct slot *slot)
 {
     if (service_every_host(s))

@@ -9,10 +9,11 @@ struct backup_scope {
     struct ulid node;
     const struct backup_part *parts;
     uint32_t parts_n;
-    bool moving; /* the data are on their way to another host */
+    bool moving; /* the data is being moved to another host */
 };
 
-/* One for each slot whose data exist, in order, whether or not the service has `backup`. Returns how many. In mem. */
+/* Lists one scope per slot that has data, in slot order, whether or not the service has `backup`. Returns the count.
+ * Allocates in `mem`. */
 uint32_t backup_scopes(const struct backup_scope **ret, const struct catalog *c,
                        const struct service *s, struct arena *mem);
 

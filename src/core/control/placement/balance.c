@@ -6,8 +6,8 @@
 #include "core/control/placement/place.h"
 #include "core/control/placement/rank.h"
 
-#define MUCH    2     /* more on one host than on another */
-#define GAIN_OF 1000u /* one of the service counts for more than all others */
+#define MUCH    2     /* smallest difference in instance counts worth a move */
+#define GAIN_OF 1000u /* a service's own imbalance outweighs total load */
 
 struct step {
     struct service *service;
@@ -61,7 +61,7 @@ static bool all_is_well(const struct place *place, const struct context *c)
     return true;
 }
 
-/* all_is_well() is sampled, so it misses a deploy or a restart between two samples. */
+/* is_cluster_stable() is sampled, so it misses a deploy or a restart between two samples. */
 static bool any_started_recently(const struct catalog *c, int64_t now_ms)
 {
     const int64_t quiet_ms = BALANCE_QUIET / KITH_MS;
@@ -87,7 +87,7 @@ static bool may_move(const struct catalog *c, const struct service *s)
            !hold_ties(spec);
 }
 
-/* What a move from one host to another is worth; 0: nothing. */
+/* The benefit of moving an instance between two hosts; 0 if there is none. */
 static uint32_t gain(const struct tally_host *from, const struct tally_host *to)
 {
     if (from->of_service >= to->of_service + MUCH)
@@ -97,7 +97,7 @@ static uint32_t gain(const struct tally_host *from, const struct tally_host *to)
     return 0;
 }
 
-/* The best move of one service, if it is better than what was found before. */
+/* Updates *best if this service has a move with a higher gain. */
 static void look_at(struct context *c, struct tally *tally, struct service *s, int64_t now_ms,
                     struct step *best)
 {
@@ -126,7 +126,7 @@ static void look_at(struct context *c, struct tally *tally, struct service *s, i
     }
 }
 
-/* False: nothing would be better elsewhere. */
+/* Returns false if no move would improve the balance. */
 static bool move_one(struct context *c, struct turn *t)
 {
     struct arena mem = {0};
@@ -153,7 +153,8 @@ static bool move_one(struct context *c, struct turn *t)
     return best.gain > 0;
 }
 
-/* Else whoever looks next, after a restart for one, would take it for news. */
+/* Deletes the request row. Otherwise the next rebalancer, or this one after a restart, would treat it as a new
+ * request. */
 static void finish(struct balance *b, struct context *c, struct turn *t)
 {
     if (b->done_ms == b->asked_ms)

@@ -14,30 +14,31 @@
 #include "core/control/catalog/service_status.h"
 #include "core/state/turn.h"
 
-#define MOVING_LEVEL 2 /* of members_feature(): hosts that know of moves */
+#define MOVING_LEVEL 2 /* the members_feature() level that supports moves */
 
 #define BALANCE_QUIET (5 * KITH_MIN)
 #define BALANCE_EVERY (20 * KITH_MIN)
-#define BALANCE_LOOK  (1 * KITH_MIN) /* whether all is well; a second when somebody asked */
+#define BALANCE_LOOK  (1 * KITH_MIN) /* health poll interval; 1 s after `kith rebalance` */
 
 struct context;
 struct place;
 
-/* The row of table cluster by which somebody wants it done now (core/control/commands/stay.h); it goes when it is
- * done. */
+/* Key of the row in the cluster table that requests an immediate rebalance (core/control/commands/stay.h). The row
+ * is deleted on completion. */
 #define BALANCE_ROW "rebalance/00000000000000000000000000"
 
-struct balance {                /* a zeroed one is valid */
-    kith_time well_from_us;     /* all is well since then; 0: it was not when last looked at */
-    kith_time look_us, move_us; /* not before */
-    int64_t asked_ms, done_ms;  /* by the wall clock of the peer that was asked */
+struct balance {                /* valid when zeroed */
+    kith_time well_from_us;     /* 0 if the cluster was unhealthy at the last poll */
+    kith_time look_us, move_us; /* earliest times of the next poll and move */
+    /* The latest request and the latest completed one, by the wall clock of the host that accepted them. */
+    int64_t asked_ms, done_ms;
 };
 
-/* Somebody wants it done now. */
+/* Requests an immediate rebalance. */
 void balance_ask(struct balance *b, int64_t asked_ms);
-/* A member came, went or changed: somebody else may be the one who looks. */
+/* Call on any membership change, which may make this host the rebalancer. */
 void balance_member(struct balance *b);
-/* Moves one when it is time. Returns when to come again. */
+/* Moves one instance if a move is due. Returns the next deadline. */
 kith_time balance_settle(struct place *place, struct balance *balance, struct context *c,
                          struct turn *t);
 

@@ -16,7 +16,7 @@ bool choice_is_alone(const struct service_spec *spec)
     return false;
 }
 
-/* What is the same for every host, looked up once: there may be thousands. */
+/* Inputs that are the same for every host. They are computed once, since there may be thousands of hosts. */
 struct rules {
     struct place *place;
     const struct context *context;
@@ -25,12 +25,13 @@ struct rules {
     const struct ulid *holder;
     const struct service_spec *spec;
     bool alone;
-    bool runs; /* some instance of the slot does */
+    bool runs; /* an instance of the slot is running somewhere */
     struct avoided avoided;
-    struct bytes image; /* in a failover of a container: the reference of its image */
+    struct bytes image; /* the image reference; set only for the failover of a container */
 };
 
-/* One of the slot runs there, given up or not: a second copy would share its data, and its fate. NULL: anywhere. */
+/* Whether an instance of the slot runs on `node` (anywhere if NULL), even one that was given up. A second instance
+ * there would share its data and fail with it. */
 static bool has_one(const struct catalog *c, const struct vacancy *v, const struct ulid *node)
 {
     const struct sorted_list *all = service_instances(v->service);
@@ -63,7 +64,7 @@ static struct rules rules_of(struct place *place, const struct context *c, const
     };
 }
 
-/* Its own former instance, which may still be counted there, does not keep a slot away. */
+/* Checks the one-per-host limit. The slot's own previous instance may still be in the tally, and does not count. */
 static bool has_another(const struct rules *r, const struct tally_host *h)
 {
     const struct placement *former = r->vacancy->former;
@@ -72,7 +73,7 @@ static bool has_another(const struct rules *r, const struct tally_host *h)
     return r->alone && h->of_service > (own ? 1 : 0);
 }
 
-/* Most slots were refused nowhere, or by a few hosts. */
+/* A cheap prefilter for is_avoided(): most slots avoid few hosts or none. */
 static bool may_be_avoided(const struct rules *r, const struct tally_host *h)
 {
     const struct avoided *a = &r->avoided;
@@ -131,8 +132,7 @@ bool choice_renews(const struct catalog *c, const struct vacancy *v)
     return i && i->renews && instance_runs(c, i);
 }
 
-/* As tally_order(). Hosts on which much went wrong come last, whatever else speaks for them. In a failover, having
- * the image counts for more than load. */
+/* Like tally_order(), but quarantined hosts always come last. In a failover, having the image outweighs load. */
 static int compare(const struct rules *r, const struct tally_host *a, const struct tally_host *b)
 {
     const struct rests *rests = &r->context->resting;
@@ -152,7 +152,8 @@ static int compare(const struct rules *r, const struct tally_host *a, const stru
     return tally_order(r->spec, a, b);
 }
 
-/* As somebody said, who may know better than what was tried a while ago. One that ends there is waited for. */
+/* An explicit move overrides the backoff. If an instance of the slot is still stopping on the target, the new one
+ * waits for it. */
 static bool may_be_sent(enum choice there)
 {
     return there == CHOICE_FITS || there == CHOICE_AVOIDED || there == CHOICE_HAS_ONE;
@@ -169,7 +170,7 @@ const struct tally_host *choice_best(struct place *place, const struct context *
 
     struct rules rules = rules_of(place, c, t, v, bound ? &holder : NULL);
     bool renews = choice_renews(&c->catalog, v);
-    uint64_t best_score = 0; /* 0: not asked for yet */
+    uint64_t best_score = 0; /* 0 until computed */
 
     if (rules.spec->container.image.len && v->former && !ulid_is_zero(&v->former->row.node) &&
         !node_lives(&c->catalog, &v->former->row.node))
@@ -185,7 +186,7 @@ const struct tally_host *choice_best(struct place *place, const struct context *
         if (is != CHOICE_FITS)
             continue;
         if (renews && ulid_equal(&h->node, &v->former->row.node))
-            return h; /* nobody is to move for it */
+            return h; /* a replacement stays on its host */
         int order = best ? compare(&rules, h, best) : -1;
         uint64_t score = order ? 0 : tally_score(v->service, &v->slot, h);
 

@@ -29,7 +29,7 @@ void colocation_suppose(struct tally *t, const struct service_spec *spec, const 
     t->supposed = one;
 }
 
-/* ---- where the other one is ---- */
+/* ---- locating the other service ---- */
 
 static bool meet(const struct tally *t, const struct ulid *node)
 {
@@ -40,14 +40,14 @@ static bool meet(const struct tally *t, const struct ulid *node)
     return h != NULL;
 }
 
-/* Its placement stays while there is no other host, but nothing of it runs there or is about to. */
+/* The instance neither runs nor will start, although its placement remains until another host is found. */
 static bool is_over(const struct instance *i)
 {
     return i && (i->state == INSTANCE_STATE_REFUSED || i->state == INSTANCE_STATE_FAILED ||
                  instance_done(i));
 }
 
-/* It has data there, and so no other host, when it starts again. */
+/* Counts the slot on the host that has its data, since it will restart there. */
 static bool meet_data(const struct counting *n, const struct service *other,
                       const struct placement *p)
 {
@@ -62,8 +62,8 @@ static bool meet_data(const struct counting *n, const struct service *other,
     return meet(n->tally, &data.node);
 }
 
-/* To be beside it, its host has to have taken it. To keep away from it, it is enough that it is to be there. Returns
- * whether the slot is settled as far as that goes. */
+/* Counts one slot of the other service. For affinity, its host must have accepted the instance; for anti-affinity, a
+ * planned location is enough. Returns true if there is no need to wait for this slot to be placed. */
 static bool meet_slot(const struct counting *n, const struct service *other,
                       const struct placement *p, bool draws)
 {
@@ -87,7 +87,7 @@ static bool goes_first(const struct counting *n, const struct service *other)
     return rank != n->rank ? rank < n->rank : ulid_compare(&other->id, &n->service->id) < 0;
 }
 
-/* Sets `met` of each host. */
+/* Sets `other_count` of each host to the number of slots that service `name` has there. */
 static void meet_all(const struct counting *n, struct bytes name, bool draws)
 {
     const struct catalog *c = n->view.catalog;
@@ -110,7 +110,7 @@ static void meet_all(const struct counting *n, struct bytes name, bool draws)
         t->awaits = true;
 }
 
-/* ---- what follows from it ---- */
+/* ---- applying the rules ---- */
 
 static bool draws(enum affinity_kind kind)
 {
@@ -141,7 +141,7 @@ static bool binds(enum affinity_kind kind)
     return kind == AFFINITY_KIND_WITH || kind == AFFINITY_KIND_NOT_WITH;
 }
 
-/* The follower is to be with this service, so this one is best where the follower may be, too. */
+/* `follower` must run with this service, so prefer hosts that also suit the follower. */
 static void suit(const struct counting *n, const struct service_spec *follower)
 {
     const struct catalog *c = n->view.catalog;
@@ -214,7 +214,7 @@ void colocation_count(struct tally *t, const struct catalog *c, const struct ser
         heed(&n, &t->applied[k]);
 }
 
-/* ---- in words ---- */
+/* ---- messages ---- */
 
 void colocation_print(struct buf *out, const struct objection *o)
 {

@@ -11,15 +11,16 @@
  */
 #include "core/control/placement/rank.h"
 
-/* For tally_service(): sets `objection` and `shunned` of each host, adds to `liked`, and sets `awaits`. */
+/* Called by tally_service(). Sets `conflict` and `blockers` of each host, adds to its `preferences`, and sets
+ * t->awaits_other. */
 void colocation_count(struct tally *t, const struct catalog *c, const struct service *s);
 
-/* For what is only thought through: one of this service would be on that host. The specification is borrowed. */
+/* For dry runs: assumes that an instance of `spec` is on `node`. Borrows `spec`. */
 void colocation_suppose(struct tally *t, const struct service_spec *spec, const struct ulid *node);
 
-/* Why `place` rules hosts out, for those that it does: "h1 (and 2 more) has no cache, ...; h4 lacks a tag ...". */
+/* Prints why the `place` rules exclude hosts: "h1 (and 2 more) has no cache, ...; h4 lacks a tag ...". */
 void colocation_print_hosts(struct buf *out, const struct catalog *c, const struct tally *t);
-/* As the end of a sentence about the host: "has no cache, which place.with names". */
+/* Prints a conflict, to follow a host's name: "has no cache, which place.with names". */
 void colocation_print(struct buf *out, const struct objection *o);
 
 #endif

@@ -3,7 +3,7 @@
 #include "core/control/catalog/stalled_nodes.h"
 #include "core/control/placement/rank.h"
 
-/* This peer knows that the others consider it dead: they decide without it, until it has risen. */
+/* Other hosts consider this one dead, and decide without it until it is alive again. */
 static bool is_held_for_dead(const struct catalog *c)
 {
     const struct member *self = members_get(c->members, &c->self);
@@ -11,7 +11,7 @@ static bool is_held_for_dead(const struct catalog *c)
     return self && self->state == MEMBER_STATE_DEAD && members_alive(c->members) > 0;
 }
 
-/* Whether it may decide for services. */
+/* Whether the node may be a coordinator. */
 static bool is_eligible(const struct catalog *c, const struct ulid *node)
 {
     return node_lives(c, node) && !stills_have(&c->stills, c->members, node) &&
@@ -30,7 +30,7 @@ static bool is_among(const struct ulid *node, const struct ulid *all, uint32_t n
     return n > 0;
 }
 
-struct election { /* who has the highest score so far; of equals the first */
+struct election { /* the highest score so far; the first candidate wins a tie */
     uint64_t best;
     bool found;
 };
@@ -60,7 +60,7 @@ bool place_coordinator(const struct catalog *c, const struct ulid *service, stru
     return place_next_coordinator(c, service, /* lost= */ NULL, /* lost_n= */ 0, ret);
 }
 
-/* As score_of(). It is noted with the voter, which changes nothing that is seen from outside. */
+/* Memoized score_of(). Casting away const is safe because the cache has no observable effect. */
 static uint64_t score_of_voter(const struct catalog *c, uint32_t i, const struct ulid *service,
                                const struct member *m)
 {
@@ -82,7 +82,8 @@ bool place_voter(const struct catalog *c, const struct ulid *service, struct uli
     for (uint32_t i = 0; i < c->voters.n; i++) {
         const struct member *m = members_get(c->members, &c->voters.list[i].node);
 
-        /* One of an earlier version, back after the set began, would ask without it and be refused by all. */
+        /* Skip hosts of an older version that returned after the voter set was created. They would propose without
+         * the set, and every voter would reject that. */
         if (m && m->row && m->row->feature >= FEATURE_VOTERS && is_eligible(c, &m->id) &&
             voters_have(c, &m->id))
             stand(&e, m, score_of_voter(c, i, service, m), ret);
@@ -97,7 +98,7 @@ bool place_coordinates(const struct catalog *c, const struct ulid *service)
     if (!self || !is_eligible(c, &self->id))
         return false;
     uint64_t own = score_of(service, self);
-    bool before = true; /* of equals the first */
+    bool before = true; /* the earlier member wins a tie */
 
     for (const struct member *m = members_first(c->members); m; m = members_next(c->members, m)) {
         if (m == self) {

@@ -9,14 +9,15 @@
  */
 #include "core/control/catalog/catalog.h"
 
-/* Who decides for a service: false: nobody is alive. */
+/* Finds the service's coordinator. Returns false if no host is eligible. */
 bool place_coordinator(const struct catalog *c, const struct ulid *service, struct ulid *ret);
-/* Who would if these hosts were lost. */
+/* Finds the host that would be coordinator if the `lost` hosts failed. */
 bool place_next_coordinator(const struct catalog *c, const struct ulid *service,
                             const struct ulid *lost, uint32_t lost_n, struct ulid *ret);
-/* The same among those who have a vote (catalog/voters.h). */
+/* Like place_coordinator(), but considers only voters (catalog/voters.h). */
 bool place_voter(const struct catalog *c, const struct ulid *service, struct ulid *ret);
-/* Whether it is this peer. Most find one that is before them after a few: not all members are looked at. */
+/* Whether this host is the coordinator. Faster than place_coordinator(), because it stops at the first member that
+ * outranks this host. */
 bool place_coordinates(const struct catalog *c, const struct ulid *service);
 
 #endif

@@ -18,7 +18,8 @@ static bool has_lost_volume(const struct catalog *c)
     return false;
 }
 
-/* One for each volume. `mounted` is only known if a volume's host is down, as that decodes every specification. */
+/* Returns one entry per volume. `mounted` is complete only if some volume's host is down, because computing it
+ * decodes every specification. */
 static const struct volume_use *find_uses(const struct catalog *c, struct arena *mem)
 {
     struct volume_use *uses = arena_array(mem, c->volumes.count + 1, sizeof(*uses));

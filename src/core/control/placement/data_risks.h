@@ -7,35 +7,35 @@
 struct volume_risk {
     const struct volume *volume;
     bool unavailable;     /* a service mounts it, and its host is down */
-    bool degraded;        /* else: a standby copy is missing or behind */
-    struct bytes why;     /* of either */
-    bool copied;          /* it has standby copies, or is to have them */
-    bool has_copy;        /* a live standby could take over, */
-    uint64_t copy_age_ms; /* with a copy of this age */
+    bool degraded;        /* available, but a standby copy is missing or behind */
+    struct bytes why;     /* the reason for `unavailable` or `degraded` */
+    bool copied;          /* standby copies exist or are configured */
+    bool has_copy;        /* a live standby could take over */
+    uint64_t copy_age_ms; /* age of that standby's copy */
 };
 
-/* Of the volumes that are `copied` or `unavailable`. Returns how many. In mem. */
+/* Lists the volumes that are `copied` or `unavailable`, in `mem`. Returns the count. */
 uint32_t data_risks_volumes(const struct volume_risk **ret, const struct catalog *c,
                             const struct turn *t, struct arena *mem);
 
-struct backup_risk { /* of a service's slots, the worst */
+struct backup_risk { /* the worst case over a service's slots */
     uint64_t age_ms; /* as backup_age_ms() */
     uint32_t failed; /* slots whose last backup has failed */
     bool overdue;
 };
 
-/* The service is kept, and has `backup`. */
+/* Requires service_kept() and a specification with `backup`. */
 struct backup_risk data_risks_backup(const struct catalog *c, const struct turn *t,
                                      const struct service *s);
 
 struct failover_outlook {
-    bool has_copy; /* a standby that is left has one: */
+    bool has_copy; /* a surviving standby has a copy; `standby` and `age_ms` describe it */
     struct ulid standby;
     uint64_t age_ms;
-    const char *obstacle; /* why that one would not take over automatically; NULL: it would */
+    const char *obstacle; /* why failover would not be automatic; NULL if it would */
 };
 
-/* If the volume's host and these hosts were lost now. In mem. */
+/* Predicts the failover if the volume's host and the `lost` hosts failed now. Allocates in `mem`. */
 struct failover_outlook data_risks_failover(const struct catalog *c, const struct turn *t,
                                             const struct volume *v, const struct ulid *lost,
                                             uint32_t lost_n, struct arena *mem);

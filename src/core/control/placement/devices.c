@@ -1,6 +1,6 @@
 #include "core/control/placement/devices.h"
 
-/* Of a name that no host has. */
+/* A model bit that matches no host. */
 #define NO_KIND (UINT64_C(1) << 63)
 
 static struct bytes model_of(const struct resources *capacity)

@@ -1,34 +1,34 @@
 #ifndef KITH_CONTROL_DEVICES_H
 #define KITH_CONTROL_DEVICES_H
 /*
- * Translates between the devices of hosts, such as GPUs, as rows describe them (names and models), and fragment.h,
- * which uses only numbers. A host has devices of one name and model, and itself chooses which of them an instance gets.
- * Other hosts use the choice that it reports, and until then assume the choice that they would make.
+ * Converts devices such as GPUs from their description in rows (name and model) to the numeric form of fragment.h. All
+ * devices of a host have the same name and model, and the host chooses which of them an instance gets. Other hosts
+ * predict that choice until it is reported.
  */
 #include "core/control/catalog/service_status.h"
 #include "core/control/placement/fragment.h"
 
-#define DEVICE_KINDS_MAX 63u /* names and models in a cluster; further ones count as the last */
+#define DEVICE_KINDS_MAX 63u /* distinct (name, model) pairs; further ones share the last bit */
 
-/* Which bit of a demand stands for which name and model. */
-struct device_kinds {                                /* a zeroed one is valid */
+/* Maps each bit of device_demand.models to a device name and model. */
+struct device_kinds {                                /* valid when zeroed */
     const struct resources *items[DEVICE_KINDS_MAX]; /* borrowed */
     uint32_t n;
 };
 
-/* All that a host has, before anything is given away. */
+/* The free resources of an empty host. Adds its device kind to `kinds`. */
 struct leftover devices_of(struct device_kinds *kinds, const struct resources *capacity);
-/* What a service asks for; with devices that no host has it fits nowhere. */
+/* Converts a service's resource request. A request for a device kind that no host has fits nowhere. */
 struct device_demand devices_wanted(const struct device_kinds *kinds,
                                     const struct resources *wants);
 
-/* What an instance is given here, of what the others leave: a bit for each. 0: there are too few. */
+/* Picks free devices for an instance. Returns them as a bit mask, or 0 if too few are free. */
 uint32_t devices_choose(const struct leftover *left, const struct device_demand *want);
 void devices_take(struct leftover *left, const struct device_demand *want, uint32_t units);
-/* Where nobody knows any more which they were. */
+/* Undoes devices_reserve() when the mask of the reserved devices is no longer known. */
 void devices_return(struct leftover *left, const struct device_demand *want);
 
-/* 0.50 gpu, or 2 gpu */
+/* Prints, for example, "0.50 gpu" or "2 gpu". */
 void devices_print_amount(struct buf *out, struct bytes name, uint64_t devices);
 
 #endif

@@ -20,7 +20,8 @@ void demand_mix_add(struct demand_mix *mix, const struct device_demand *one, uin
     if (mix->n < FRAGMENT_KINDS_MAX)
         rarest = mix->n++;
     else
-        count += mix->counts[rarest]; /* else one that comes often now and then never got in */
+        /* Inherit the count, or a frequent kind that arrives in small batches would always be evicted again. */
+        count += mix->counts[rarest];
     mix->kinds[rarest] = *one;
     mix->counts[rarest] = count;
 }
@@ -30,7 +31,7 @@ static bool model_fits(const struct leftover *host, const struct device_demand *
     return !want->models || (want->models & host->model);
 }
 
-/* How many units have so much left. */
+/* Counts the devices that have at least `devices` thousandths free. */
 static uint32_t units_with(const struct leftover *host, uint32_t devices)
 {
     uint32_t n = 0;
@@ -53,12 +54,12 @@ bool leftover_fits(const struct leftover *host, const struct device_demand *want
            devices_fit(host, want);
 }
 
-/* A host's devices in few numbers, since each kind of demand asks for them. */
+/* A summary of a host's free devices, computed once for all kinds of demand. */
 struct units {
-    uint32_t all, most; /* thousandths: of all, and of the one with the most left */
+    uint32_t all, most; /* free thousandths: the sum, and the maximum on one device */
     uint32_t whole;
     uint32_t begun_n;
-    uint16_t begun[FRAGMENT_UNITS_MAX]; /* what is left of those that are given away in part */
+    uint16_t begun[FRAGMENT_UNITS_MAX]; /* free thousandths of partly reserved devices */
 };
 
 static struct units look_at(const struct leftover *host)
@@ -116,7 +117,7 @@ static bool is_repeated(const struct leftover *host, uint32_t unit)
     return false;
 }
 
-/* A share of the one that loses least by it. */
+/* Reserves a fraction of the device that leaves the least fragmentation. */
 static uint64_t take_share(struct leftover *host, const struct device_demand *want,
                            const struct demand_mix *mix, uint32_t *ret_units)
 {

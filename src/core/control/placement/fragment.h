@@ -15,47 +15,49 @@
 
 #define DEVICE_WHOLE       1000u /* thousandths of one device */
 #define FRAGMENT_UNITS_MAX 16u
-#define FRAGMENT_KINDS_MAX 64u /* of demand that count: the most frequent ones */
+#define FRAGMENT_KINDS_MAX 64u /* only the most frequent kinds of demand are tracked */
 
-/* What is asked for. */
+/* The resource request of one instance. */
 struct device_demand {
     uint64_t cpu_millis, memory_bytes;
-    uint32_t devices; /* thousandths: a share of one, or whole ones; 0: none */
-    uint64_t models;  /* a bit for each that will do; 0: any */
+    uint32_t devices; /* in thousandths: a fraction of one device, or whole devices */
+    uint64_t models;  /* bit mask of acceptable models; 0 accepts any */
 };
 
-/* What is left of a host. */
+/* The free resources of a host. */
 struct leftover {
     uint64_t cpu_millis, memory_bytes;
-    uint16_t units[FRAGMENT_UNITS_MAX]; /* thousandths of each device */
+    uint16_t units[FRAGMENT_UNITS_MAX]; /* free thousandths of each device */
     uint8_t units_n;
     uint64_t model; /* one bit, or 0 */
 };
 
-/* Kinds of demand, and how often each is asked for. */
+/* The distribution of requests in the cluster. */
 struct demand_mix {
     struct device_demand kinds[FRAGMENT_KINDS_MAX];
     uint32_t counts[FRAGMENT_KINDS_MAX];
     uint32_t n;
 };
 
-/* Counts one more. A new kind takes the place of the rarest when there is no room. */
+/* Adds `count` occurrences of a demand. If the table is full, a new kind replaces the rarest (the Space-Saving
+ * algorithm). */
 void demand_mix_add(struct demand_mix *mix, const struct device_demand *one, uint32_t count);
 
 bool leftover_fits(const struct leftover *host, const struct device_demand *want);
 
-/* Thousandths of devices that cannot be used, for each kind as often as it is asked for, summed up. */
+/* The host's fragmentation: the free thousandths of devices that each kind of demand cannot use, weighted by the
+ * kind's count and summed. */
 uint64_t fragment_of(const struct leftover *host, const struct demand_mix *mix);
 
-/* Takes what is wanted, which fits, from the devices that lose least by it. `units`: a bit for each that it has.
- * Returns fragment_of() the host after that. */
+/* Reserves `want`, which must fit, on the devices that minimize fragmentation. Stores their bit mask in *ret_units,
+ * and returns the new fragment_of(). */
 uint64_t fragment_take(struct leftover *host, const struct device_demand *want,
                        const struct demand_mix *mix, uint32_t *ret_units);
-/* As it was before. */
+/* Undoes fragment_reserve(). */
 void fragment_give_back(struct leftover *host, const struct device_demand *want, uint32_t units);
 
-/* What it costs to have a host go from the one to the other; the least is best. What is lost there anyhow counts a
- * little, so that those that are of little use are filled first: by itself growth leaves many a bit open. */
+/* The cost of changing a host's fragmentation from `before` to `after`; lower is better. The absolute fragmentation
+ * has a small weight too, because growth alone would leave many hosts partly used. */
 int64_t fragment_cost(uint64_t before, uint64_t after);
 
 #endif

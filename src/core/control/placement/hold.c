@@ -37,7 +37,7 @@ struct holding hold_as_placed(const struct catalog *c, const struct placement *p
         ret = (struct holding){.node = *instance_node(i), .lineage = says->data};
     else if (!ulid_is_zero(&p->row.data_node))
         ret = (struct holding){.node = p->row.data_node, .lineage = p->row.data};
-    else if (!says || says->started_ms) /* a host that was not heard of may have begun */
+    else if (!says || says->started_ms) /* a host that has not reported may have started it */
         ret.node = p->row.node;
     arena_deinit(&mem);
     return ret;
@@ -60,7 +60,7 @@ struct holding hold_of(const struct catalog *c, const struct placement *p)
     return v ? (struct holding){.node = v->home, .lineage = v->id} : hold_as_placed(c, p);
 }
 
-/* Whether the data are given up because their host is gone for longer than the service waits. */
+/* Whether the host has been lost for longer than the service waits for its data. */
 static bool is_over(const struct lost *lost, const struct turn *t, const struct service_spec *spec,
                     const struct ulid *node, kith_time *at_us)
 {
@@ -75,7 +75,7 @@ static bool is_over(const struct lost *lost, const struct turn *t, const struct 
     return t->now_us >= until_us;
 }
 
-/* It may still run there, and a cut may not make two of it. */
+/* The instance may still run on its dead host, and a partition must not create a second one. */
 static bool waits_for_owner(const struct catalog *c, const struct placement *former)
 {
     const struct member *host = members_get(c->members, &former->row.node);
@@ -116,8 +116,8 @@ bool hold_binds(const struct catalog *c, const struct lost *lost, const struct t
     return anchor != NULL;
 }
 
-/* It runs, or ran, already: it goes on with what it has. Its host says what that is once it has started: until then
- * nobody here knows, and nothing else is asked of it. */
+/* Whether the row names an existing instance, which keeps its data. Copies the reported lineage to row->data. The
+ * host reports it only after the start; until then it is zero, which requires no particular lineage. */
 static bool has_data(const struct catalog *c, struct placement_row *row)
 {
     const struct instance *i = catalog_instance(c, &row->node, &row->instance);
@@ -145,10 +145,10 @@ void hold_next(const struct catalog *c, const struct service *s, const struct pl
     if (!ulid_is_zero(&row->node) && has_data(c, row)) {
         row->data_node = row->node;
         if (ulid_is_zero(&row->data) && ulid_equal(&row->instance, &former->row.instance))
-            row->data = former->row.data; /* it starts with these */
+            row->data = former->row.data; /* the lineage it is starting with */
         if (!ulid_is_zero(&row->data) && !ulid_equal(&row->data, &is.lineage))
             row->data_from = is.lineage;
-    } else if (ulid_is_zero(&is.node)) { /* if anew, then still so */
+    } else if (ulid_is_zero(&is.node)) { /* no data yet: keep a request for a new lineage */
         row->data = ulid_is_zero(&former->row.data) ? former->row.data : row->instance;
     } else if (ulid_is_zero(&row->node) || ulid_equal(&row->node, &is.node)) {
         row->data = is.lineage;

@@ -1,65 +1,67 @@
 #ifndef KITH_CONTROL_HOLD_H
 #define KITH_CONTROL_HOLD_H
 /*
- * A slot's data: its identity, its host, and whether it binds the slot to that host.
+ * Tracks a slot's persistent data: its identity, the host that holds it, and whether it binds the slot to that host.
  *
- * Data has a lineage, a ULID whose time is its creation. A slot starts a new lineage when it starts from anything but
- * its last acceptor's directory. The placement names the lineage that the instance should have, and the instance's host
- * reports the one that it has. A directory of another lineage is retained but not used, so older state never replaces
- * newer state.
+ * Data is identified by its lineage, a ULID whose timestamp is the creation time. A slot starts a new lineage whenever
+ * it does not start from the directory on the last host that accepted it. The placement names the lineage that the
+ * instance should have, and the instance's host reports the actual one. A directory of another lineage is retained but
+ * not used, so older state never replaces newer state.
  *
- * With `data: state` the slot stays with the host that has the data, and waits for it, even if it left or was
- * forgotten, until the service's timeout expires or a user gives up the data. A cache binds no slot.
+ * With `data: state` the slot waits for the host that has the data, even if that host left or was forgotten, until the
+ * service's timeout expires or a user abandons the data. A cache does not bind its slot.
  *
- * With `partition: owner` a slot likewise stays with a lost host, whatever its data, until that host returns, leaves or
- * is forgotten.
+ * With `partition: owner` a slot likewise stays with a lost host, regardless of data, until that host returns, leaves
+ * or is forgotten.
  *
- * A slot that its own data does not bind is bound to the home of its named volumes (catalog/volumes.h). While its data
+ * Otherwise a slot is bound to the home of its named volumes, if it has any (catalog/volumes.h). While its data
  * directory is itself a volume (storage/directory_volumes.h), that volume determines where the data is.
  *
- * This applies only to services with `data: state` or ${data}.
+ * Lineages are tracked only for services with `data: state` or ${data}.
  */
 #include "core/control/catalog/lost.h"
 #include "core/control/catalog/service_status.h"
 
-#define HOLD_HANDOVER_EPOCHS 10000u /* that a placement skips when its data have moved */
+#define HOLD_HANDOVER_EPOCHS 10000u /* epochs that a placement skips when its data has moved */
 
 struct holding {
-    struct ulid node;    /* the host that has them; zero: nothing is there yet */
-    struct ulid lineage; /* zero: of before lineages were known */
+    struct ulid node;    /* the host that has the data; zero if there is no data yet */
+    struct ulid lineage; /* zero if unknown, as for data that predates lineages */
 };
 
-/* Whether the data of its slots are told apart at all. */
+/* Whether the service's slots have a data directory whose lineage is tracked. */
 bool hold_counts(const struct service_spec *spec);
 
-/* Whether its instances cannot simply start on another host: they have such data, or mount a named volume. */
+/* Whether instances cannot simply start on another host, because they have tracked data or mount a named volume. */
 bool hold_ties(const struct service_spec *spec);
 
-/* A writable path of the host in which it keeps state; NULL: none. Kith cannot take that along, so a drain leaves
- * it. */
+/* Returns a writable host path that a `data: state` service mounts, or NULL. Kith cannot move such state, so a drain
+ * skips the service. */
 const struct mount_spec *hold_host_path(const struct service_spec *spec);
 
-/* What the slot of this placement has (NULL: nothing). */
+/* Locates the data of the placement's slot. Returns zeros if `p` is NULL. */
 struct holding hold_of(const struct catalog *c, const struct placement *p);
-/* The same by the placement and its instance alone. */
+/* Like hold_locate(), but uses only the placement and its instance, and ignores volumes. */
 struct holding hold_as_placed(const struct catalog *c, const struct placement *p);
-/* The volume that the slot's data directory is; NULL: none. */
+/* Returns the volume that serves as the slot's data directory, or NULL. */
 const struct volume *hold_volume(const struct catalog *c, const struct placement *p);
 
-/* Whether the slot that a row of table data names has these data now: `lineage`, on `node`. */
+/* Whether `lineage` on `node` is the current data of the slot that `row` names. */
 bool hold_is_current(const struct catalog *c, const struct data_row *row, const struct ulid *node,
                      const struct ulid *lineage);
 
-/* The host that its slot is bound to. False: any will do. `at_us` is lowered to when that may change by time alone. */
+/* Stores the host that the slot is bound to in *ret, or returns false if it is unbound. Lowers *at_us to when the
+ * binding times out. */
 bool hold_binds(const struct catalog *c, const struct lost *lost, const struct turn *t,
                 const struct service *s, const struct placement *former, struct ulid *ret,
                 kith_time *at_us);
 
-/* Fills in what the next placement of a slot says of its data; node and instance are given. */
+/* Fills in the data fields of a slot's next placement. row->node and row->instance must be set. */
 void hold_next(const struct catalog *c, const struct service *s, const struct placement *former,
                struct placement_row *row);
 
-/* The instance ran on these data before they moved. A row that shows it as running is outdated. */
+/* Whether the instance's data has since moved to another host. If so, a row that shows the instance as running is
+ * stale. */
 bool hold_has_moved_on(const struct placement *p, const struct instance *i);
 
 #endif

@@ -5,32 +5,32 @@
 
 #include <stdlib.h>
 
-struct use { /* an edge, seen from the service that it leads to */
+struct use { /* a reverse edge, from a dependency to its dependent */
     struct use *next;
     struct hit *user;
     enum on_loss on_loss;
     bool optional;
 };
 
-struct hit { /* a service, and what the present loss does to it */
+struct hit { /* a service and its result in the current query */
     const struct service *service;
     struct use *uses;
     enum impact_effect effect;
-    enum impact_effect lasting; /* only what is graver than this is told */
-    const struct hit *through;  /* NULL: it is hit directly */
+    enum impact_effect lasting; /* only more severe effects are reported */
+    const struct hit *through;  /* the dependency that causes the effect; NULL if direct */
     const struct use *by;
-    uint32_t lost, moving; /* its slots on lost hosts: those that get no other, and those that do */
-    uint32_t running;      /* of those two, the ones whose instance runs */
-    bool starts_anew;      /* all of its instances have to */
+    uint32_t lost, moving; /* slots on lost hosts that cannot move, and that can */
+    uint32_t running;      /* slots on lost hosts whose instance is running */
+    bool starts_anew;      /* no running instance survives */
     bool queued;
     struct hit *next; /* in the queue */
 };
 
 struct impact {
     const struct catalog *catalog;
-    struct hit *hits; /* by id */
+    struct hit *hits; /* sorted by id */
     uint32_t count;
-    struct hit *first, *last; /* whose users are still to be looked at */
+    struct hit *first, *last; /* queue of services whose effect must be propagated */
 };
 
 static int by_id(const void *key, const void *element)
@@ -78,7 +78,7 @@ struct impact *impact_new(const struct catalog *c, struct arena *mem)
     return all;
 }
 
-/* ---- how it spreads ---- */
+/* ---- propagation ---- */
 
 static void forget(struct impact *all)
 {
@@ -86,7 +86,7 @@ static void forget(struct impact *all)
         all->hits[k] = (struct hit){.service = all->hits[k].service, .uses = all->hits[k].uses};
 }
 
-/* Effects only get graver, so each service is queued a few times at most, also where wants form cycles. */
+/* Effects only increase, so each service is queued a bounded number of times, even if `wants` edges form a cycle. */
 static void strike(struct impact *all, struct hit *h, enum impact_effect effect,
                    const struct hit *through, const struct use *by)
 {
@@ -133,7 +133,7 @@ static void spread(struct impact *all)
     }
 }
 
-/* ---- the answer ---- */
+/* ---- results ---- */
 
 static const char *why_directly(const struct impact *all, const struct hit *h, struct arena *mem)
 {
@@ -202,7 +202,7 @@ struct impact_list impact_of_service(struct impact *all, const struct service *l
     return answer(all, mem);
 }
 
-/* Its instances on the hosts that are left end too, when nobody renews their leases. */
+/* Without a quorum no leases are renewed, so a `partition: quorum` service also stops on the surviving hosts. */
 static bool lacks_votes(const struct catalog *c, const struct service *s,
                         const struct what_if *loss)
 {
@@ -218,7 +218,8 @@ static bool slot_runs(const struct catalog *c, const struct placement *p)
     return i && instance_runs(c, i);
 }
 
-/* Slots that have a host, lost or not; or only those whose instance runs. */
+/* Counts the wanted slots on currently live hosts, including the hosts assumed lost. With `running`, counts only
+ * slots whose instance runs. */
 static uint32_t count_placed(const struct catalog *c, const struct service *s, bool running)
 {
     struct placement *p;
@@ -230,7 +231,8 @@ static uint32_t count_placed(const struct catalog *c, const struct service *s, b
     return count;
 }
 
-/* What has no host is down as things are, and nothing that needs it can start. That is no news by itself. */
+/* A service without a host is already down, and its dependents cannot start. These effects are not caused by the
+ * loss, so they are not reported. */
 static void begin_as_it_is(struct impact *all)
 {
     for (struct hit *h = all->hits; h < all->hits + all->count; h++) {
@@ -244,7 +246,7 @@ static void begin_as_it_is(struct impact *all)
         h->lasting = h->effect;
 }
 
-/* Their users may be hit harder now that they have to start anew. */
+/* Revisits all affected services: a dependent that now needs a cold start may be affected more severely. */
 static void spread_again(struct impact *all)
 {
     for (struct hit *h = all->hits; h < all->hits + all->count; h++) {

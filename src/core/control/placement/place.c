@@ -16,18 +16,21 @@
 #include "lib/base/mem.h"
 #include "lib/base/plant.h"
 
-#define FILLED_MOST  500 /* slots that one turn gives a host: frames and probes wait for its end */
+/* Limits the slots placed in one turn, because frames and probes wait until the turn ends. */
+#define FILLED_MOST  500
 #define FILLED_PAUSE (1 * KITH_MS)
 #define LOOK_MANY                                                                                  \
-    200 /* slots: of a service with more those that wait are not looked at with each change, */
+    200 /* With this many slots or more, a service's waiting slots are not rescanned on every change. */
 #define LOOK_SLOT                                                                                  \
-    (100 * KITH_US) /* but after so long for each, a hundred times of what that takes, */
-#define LOOK_MOST   (1 * KITH_SEC) /* at most */
-#define AWAIT_MOST  (1 * KITH_SEC) /* for a neighbour to be placed first, */
-#define AWAIT_LOOK  (50 * KITH_MS)
-#define AWAIT_AGAIN (10 * KITH_SEC) /* and not again so soon: there may be no host for that one */
+    (100 * KITH_US) /* The rescan interval per slot: 100 times the cost of checking it. */
+#define LOOK_MOST (1 * KITH_SEC)
+/* How long to wait for a service related by affinity to be placed first. */
+#define AWAIT_MOST (1 * KITH_SEC)
+#define AWAIT_LOOK (50 * KITH_MS)
+/* Minimum interval between such waits, since the other service may never find a host. */
+#define AWAIT_AGAIN (10 * KITH_SEC)
 #define FRUITLESS_MOST                                                                             \
-    32 /* slots that found none, one after the other: those after them will not either */
+    32 /* After this many consecutive slots find no host, the remaining ones are assumed to fail too. */
 
 void place_deinit(struct place *p)
 {
@@ -47,12 +50,13 @@ void place_start(struct place *p, const struct members *members, const struct tu
 
 /* -- one slot -- */
 
-/* What became of where it was, in its host's own words where that refused it or it failed there. */
+/* Describes why the slot needs a host. Quotes the previous host's reason if the instance was refused or failed
+ * there. */
 static struct bytes explain_former(const struct context *c, const struct vacancy *v,
                                    struct arena *mem)
 {
     if (v->former && placement_moves(v->former) && v->former->row.reasons_n)
-        return v->former->row.reasons[0]; /* who sent it there, and why */
+        return v->former->row.reasons[0]; /* the reason given for the move */
     const struct instance *i = v->former ? catalog_placed(&c->catalog, v->former) : NULL;
     bool says = i && (i->state == INSTANCE_STATE_REFUSED || i->state == INSTANCE_STATE_FAILED);
 
@@ -114,7 +118,7 @@ static bool write_ahead(struct context *c, struct turn *t, const struct service 
         hold_next(&c->catalog, s, former, row);
     if (former && ulid_is_zero(&row->to) && (s->job || ulid_equal(&row->node, &former->row.node)))
         row->to = former->row.to;
-    if (s->job && ulid_equal(&row->to, &row->data_node)) /* its data have arrived */
+    if (s->job && ulid_equal(&row->to, &row->data_node)) /* the data has arrived */
         row->to = (struct ulid){0};
     if (spec && spec->strategy == STRATEGY_ADAPTIVE) {
         row->fared_n = fared_next(&c->catalog, former, &row->node, fared);
@@ -171,7 +175,8 @@ static void come_again(struct place *place, struct context *c, struct service *s
     catalog_touch(&c->catalog, s);
 }
 
-/* Its host has given its room to another one. As long as its row names that host, that room would count twice. */
+/* The host refused the instance and has no capacity left for it. While the placement names that host, the capacity
+ * would be counted twice. */
 static bool is_crowded_out(const struct context *c, const struct vacancy *v,
                            const struct tally *tally)
 {
@@ -192,7 +197,7 @@ static void unplace(struct context *c, struct turn *t, const struct vacancy *v)
     arena_deinit(&mem);
 }
 
-/* Its neighbours have other coordinators, which decide at the same moment. */
+/* Delays placement briefly for services related by affinity, whose coordinators decide concurrently. */
 static bool awaits_neighbour(struct place *place, struct context *c, const struct turn *t,
                              struct service *s, struct tally *tally)
 {
@@ -216,7 +221,7 @@ static void fill(struct place *place, struct context *c, struct turn *t, struct 
     uint32_t fitting;
 
     tally_service(tally, &c->catalog, v->service);
-    /* What it has where it cannot stay is free again, for itself, too. */
+    /* Release the previous reservation, so that the slot itself can reuse it. */
     bool leaves = v->former && !choice_renews(&c->catalog, v);
 
     if (leaves)
@@ -259,7 +264,7 @@ static void fill(struct place *place, struct context *c, struct turn *t, struct 
     arena_deinit(&mem);
 }
 
-/* What its placement names is there, on a host that lives: it stays so until a row of the slot changes, or a member. */
+/* Whether the placed instance exists on a live host. This holds until a row of the slot or a member changes. */
 static bool is_filled(const struct catalog *c, const struct vacancy *v)
 {
     const struct instance *i =
@@ -268,7 +273,7 @@ static bool is_filled(const struct catalog *c, const struct vacancy *v)
     return i && instance_is_of(i, &v->slot) && node_lives(c, instance_node(i));
 }
 
-/* False: it is to be looked at again, though no row of it changes. */
+/* Returns false if the slot must be rechecked even if none of its rows changes. */
 static bool look_at(struct place *place, struct context *c, struct turn *t, struct service *s,
                     const struct slot *slot, struct tally *tally)
 {
@@ -294,7 +299,7 @@ static bool look_at(struct place *place, struct context *c, struct turn *t, stru
     case VACANCY_FREE:
         if (place->fruitless >= FRUITLESS_MOST)
             break;
-        if (!v.runs && !place->spareless) { /* it looks at all instances */
+        if (!v.runs && !place->spareless) { /* spare_find() scans all instances */
             v.runs = spare_find(&c->catalog, s, /* from= */ NULL);
             place->spareless = !v.runs;
         }
@@ -346,8 +351,8 @@ static void fill_hosts(struct place *place, struct context *c, struct turn *t, s
     }
 }
 
-/* Those that wait are not looked at with every row of a service with thousands: that would be all that a coordinator
- * does. Those of which a row changed are. */
+/* Rescanning the waiting slots on every row change would saturate the coordinator of a service with thousands of
+ * slots. Slots whose own rows changed are always checked. */
 static bool is_looked_at_too_often(const struct turn *t, const struct slots_due *due,
                                    kith_time *ret_again_us)
 {
@@ -356,7 +361,7 @@ static bool is_looked_at_too_often(const struct turn *t, const struct slots_due 
            t->now_us != due->looked_us;
 }
 
-/* True: those that wait were looked at, too. */
+/* Returns true if the waiting slots were rescanned too. */
 static bool fill_numbers(struct place *place, struct context *c, struct turn *t, struct service *s,
                          struct tally *tally)
 {
@@ -381,7 +386,7 @@ static bool fill_numbers(struct place *place, struct context *c, struct turn *t,
     return !often;
 }
 
-/* False: there is little to be said about the whole of it. */
+/* Returns false if the scan was throttled, and so did not cover the whole service. */
 static bool fill_all(struct place *place, struct context *c, struct turn *t, struct service *s,
                      struct tally *tally)
 {
@@ -393,7 +398,8 @@ static bool fill_all(struct place *place, struct context *c, struct turn *t, str
     return true;
 }
 
-/* Whether this peer places the service. Kept until a member changes: it is asked with every row. */
+/* Whether this host coordinates the service. Cached until a member changes, because every row change needs it. Also
+ * allocates or frees s->due. */
 static bool coordinates(const struct context *c, struct service *s)
 {
     enum { UNKNOWN, DOES, DOES_NOT };
@@ -447,7 +453,7 @@ kith_time place_settle(struct place *place, struct context *c, struct turn *t)
     if (c->halting)
         return t->now_us + PLACE_RETRY;
     if (t->now_us != place->filled_us)
-        place->filled = 0; /* a turn settles in several rounds */
+        place->filled = 0; /* this function runs several times per turn */
     place->filled_us = t->now_us;
     if (again) {
         avoids_forget(&place->avoids, t->now_us);

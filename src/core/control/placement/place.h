@@ -15,24 +15,26 @@
 struct context;
 struct place;
 
-#define PLACE_RETRY (1 * KITH_SEC) /* slots for which no host fits are looked at again */
+#define PLACE_RETRY (1 * KITH_SEC) /* retry interval for slots that no host fits */
 
 void place_start(struct place *p, const struct members *members, const struct turn *t);
 void place_deinit(struct place *p);
-/* Decides for the services that were touched. Returns when to come again. */
+/* Makes placement decisions for the services marked by catalog_touch(). Returns the next deadline. */
 kith_time place_settle(struct place *place, struct context *c, struct turn *t);
 
-/* The one way a placement is written: the next epoch of its slot, after that of a deleted one as well. What is left
- * zero of its data and of where it is to move to follows from the former one. False: it could not be. */
+/* Writes a placement with the slot's next epoch, which also supersedes a tombstone. Placements must be written
+ * through this function or place_hand_over(). If row->data or row->to is zero, it is derived from the previous
+ * placement. Returns false if the write fails. */
 bool place_write(struct context *c, struct turn *t, const struct service *s,
                  const struct slot *slot, struct placement_row *row);
-/* The same by the host that gives the slot's data away. The row skips HOLD_HANDOVER_EPOCHS, so it wins against whatever
- * hosts write that have not heard of it: those rows name the copy that is now outdated. */
+/* Like place_write(), for the host that hands the slot's data over. The row skips HOLD_HANDOVER_EPOCHS, so it wins
+ * against writes by hosts that are unaware of the handover and still name the outdated copy. */
 bool place_hand_over(struct context *c, struct turn *t, const struct service *s,
                      const struct slot *slot, struct placement_row *row);
-/* The slot is where it is, as vacancy_look() found: its row is to say so. */
+/* Writes a placement that names the existing instance that vacancy_evaluate() found. */
 void place_confirm(struct context *c, struct turn *t, const struct vacancy *v);
-/* Where else a slot could go: the best host, or `wanted` if that has room. False: there is none. */
+/* Picks a move target for a slot: `wanted` if the service fits there, or the best host if `wanted` is NULL. Returns
+ * false if there is none. */
 bool place_target(struct place *place, struct context *c, struct turn *t, struct service *s,
                   const struct slot *slot, const struct ulid *wanted, struct ulid *ret);
 

@@ -43,7 +43,7 @@ void fared_count(struct tally *t, const struct service *s)
         t->hosts[k].badly = t->hosts[k].starts ? 4 * t->hosts[k].bad / t->hosts[k].starts : 0;
 }
 
-/* What was there has gone for no good reason. */
+/* Whether the previous instance was refused, failed, or was lost with its host. */
 static bool went_badly(const struct catalog *c, const struct placement *former)
 {
     const struct instance *i = catalog_placed(c, former);
@@ -64,7 +64,7 @@ uint32_t fared_next(const struct catalog *c, const struct placement *former,
         return n;
     while (k < n && !ulid_equal(&ret[k].node, &former->row.node))
         k++;
-    if (k == PLACEMENT_ROW_FARED_MAX_ITEMS) { /* the oldest makes room */
+    if (k == PLACEMENT_ROW_FARED_MAX_ITEMS) { /* evict the oldest entry */
         memmove(ret, ret + 1, --k * sizeof(*ret));
         n--;
     }

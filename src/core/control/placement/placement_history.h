@@ -15,15 +15,16 @@
 
 #define FARED_LEAST 10u
 #define FARED_MOST                                                                                 \
-    32u /* starts of a slot on a host; beyond it both counts are halved, and the past fades */
+    32u /* At this many starts of a slot on a host, both counts are halved, so that old results decay. */
 
-/* Counts it for the hosts of a tally. */
+/* Adds the service's start history to the hosts of the tally. */
 void fared_count(struct tally *t, const struct service *s);
-/* What the next placement of a slot says of the hosts that it had, if it is on `node` then. Returns how many. */
+/* Computes the per-host start counts (`struct fared`) for a slot's next placement, on `node`. Returns the number of
+ * entries. */
 uint32_t fared_next(const struct catalog *c, const struct placement *former,
                     const struct ulid *node, struct fared ret[PLACEMENT_ROW_FARED_MAX_ITEMS]);
-/* What decided beside room and numbers, with strategy cheap too; at most a line of PLACEMENT_ROW_REASONS_MAX. Returns
- * how many. */
+/* Explains the choice of `h` by the adaptive or cheap strategy, in at most PLACEMENT_ROW_REASONS_MAX bytes. Returns
+ * the number of lines stored: 0 or 1. */
 uint32_t fared_explain(const struct service_spec *spec, const struct tally *tally,
                        const struct tally_host *h, struct arena *mem, struct bytes *ret);
 

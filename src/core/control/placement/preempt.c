@@ -27,7 +27,7 @@ static bool frees(const struct resources *uses, const struct resources *lack)
            uses->disk_bytes >= lack->disk_bytes;
 }
 
-/* Whom it costs least comes first, and of equals the youngest. */
+/* Preemption order: lowest priority first, then stateless, then youngest. */
 static int by_worth(const void *a, const void *b)
 {
     const struct displaceable *x = a, *y = b;
@@ -64,7 +64,7 @@ uint32_t preempt_choose(struct displaceable *all, uint32_t n, const struct resou
     }
     if (!frees(&freed, lack))
         return 0;
-    for (uint32_t k = n; k-- > 0;) { /* the most important that is not needed stays */
+    for (uint32_t k = n; k-- > 0;) { /* spare unneeded victims, most important first */
         if (!all[k].chosen)
             continue;
         add(&freed, &all[k].uses, /* more= */ false);
@@ -76,7 +76,7 @@ uint32_t preempt_choose(struct displaceable *all, uint32_t n, const struct resou
     return chosen <= PREEMPT_MOST ? chosen : 0;
 }
 
-/* ---- where ---- */
+/* ---- choosing the host ---- */
 
 /* An instance that is placed on host number `host` of the tally. */
 struct placed {
@@ -102,7 +102,8 @@ static size_t host_number(const struct tally *tally, const struct ulid *node)
     return k;
 }
 
-/* All with a lower priority, by host; but none that it is to be with. */
+/* Lists the instances with a lower priority than `own`, sorted by host. Omits jobs and services that `own` must run
+ * with. */
 static struct placed *list_lower(const struct catalog *c, const struct tally *tally,
                                  const struct service_spec *own, uint32_t *ret_n, struct arena *mem)
 {
@@ -145,7 +146,7 @@ static struct placed *list_lower(const struct catalog *c, const struct tally *ta
     return all;
 }
 
-/* Another slot of it has just taken somebody's room, or is about to start. */
+/* Whether a slot of the service is placed but has not started, possibly after preempting others. */
 static bool is_busy(const struct catalog *c, const struct service *s)
 {
     struct placement *p;
@@ -161,7 +162,7 @@ static bool is_busy(const struct catalog *c, const struct service *s)
     return false;
 }
 
-/* It has room once these are gone, and nothing else keeps the slot from it. */
+/* Whether the host would be eligible without the chosen victims. */
 static bool would_fit(struct place *place, const struct context *c, const struct turn *t,
                       const struct vacancy *v, const struct tally_host *h,
                       const struct displaceable *all, uint32_t n)
@@ -178,7 +179,7 @@ static bool would_fit(struct place *place, const struct context *c, const struct
     return choice_of(place, c, t, v, &without, bound ? &holder : NULL) == CHOICE_FITS;
 }
 
-/* How much it matters who goes: the most important one first, then how many. */
+/* Ranks a set of victims by its most important member, then by its size. */
 static uint64_t cost_of(const struct displaceable *all, uint32_t n, uint32_t chosen)
 {
     uint64_t most = 0;
@@ -203,7 +204,7 @@ const struct tally_host *preempt_best(struct place *place, const struct context 
 
     if (!spec->priority || is_busy(&c->catalog, v->service))
         return NULL;
-    struct arena mem = {0}; /* not the tally's, which is kept for as long as the slot waits */
+    struct arena mem = {0}; /* not the tally's arena, which lives as long as the slot waits */
     struct placed *all = list_lower(&c->catalog, tally, spec, &n, &mem);
     struct displaceable *here = arena_array(&mem, n, sizeof(*here));
 

@@ -11,26 +11,27 @@
  */
 #include "core/control/placement/choice.h"
 
-#define PREEMPT_MOST 4u /* instances that make room for one */
+#define PREEMPT_MOST 4u /* instances preempted for one slot */
 
-/* One that could make room. */
+/* An instance that may be preempted. */
 struct displaceable {
     struct ulid id;
     uint32_t priority;
-    bool stays; /* its data are here */
+    bool stays; /* has data on its host */
     struct resources uses;
     bool chosen;
 };
 
-/* Marks as few and as unimportant ones as free so much. Returns how many; 0: even PREEMPT_MOST of them would not. */
+/* Sorts `all` and sets `chosen` on a minimal set of the least important candidates that covers `shortfall`. Returns
+ * their number, or 0 if there is no such set or it exceeds PREEMPT_VICTIMS_MAX. */
 uint32_t preempt_choose(struct displaceable *all, uint32_t n, const struct resources *lack);
 
-/* What a service wants more than there is left. */
+/* The amount by which `want` exceeds the free resources. */
 struct resources preempt_lack(const struct resources *most, const struct resources *used,
                               const struct resources *want);
 
-/* Where a slot that no host has room for may go all the same; *ret_n: how many make room there. NULL: nowhere, or not
- * now. */
+/* Picks the host where preemption for the slot costs least, and stores the number of victims in *ret_n. Returns NULL
+ * if there is none, or while another slot of the service is starting. */
 const struct tally_host *preempt_best(struct place *place, const struct context *c,
                                       const struct turn *t, const struct vacancy *v,
                                       const struct tally *tally, uint32_t *ret_n);

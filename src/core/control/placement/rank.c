@@ -36,10 +36,10 @@ uint64_t rank_score(const struct ulid *service, const struct ulid *node, uint32_
 
 struct tally_devices {
     struct device_kinds kinds;
-    struct demand_mix mix;     /* of what runs in the cluster */
-    struct device_demand want; /* of the service that is being placed */
-    struct leftover *left;     /* of each host */
-    uint64_t *lost;            /* fragment_of() each */
+    struct demand_mix mix;     /* the requests of all placements */
+    struct device_demand want; /* the request of the service being placed */
+    struct leftover *left;     /* free resources per host */
+    uint64_t *lost;            /* fragment_of() per host */
 };
 
 struct tally_host *tally_find(const struct tally *t, const struct ulid *node)
@@ -67,7 +67,7 @@ static void add_resources(struct resources *r, const struct resources *more)
     r->disk_bytes += more->disk_bytes;
 }
 
-/* What its host told that it gave, else what it would give. */
+/* The mask of the placement's devices: as reported by its host, or else predicted. */
 static uint32_t units_of(const struct catalog *c, const struct placement *p,
                          const struct leftover *left, const struct device_demand *want)
 {
@@ -89,7 +89,7 @@ static void count_devices(struct tally *t, const struct catalog *c, const struct
     demand_mix_add(&t->devices->mix, &want, 1);
 }
 
-/* What the service that is being placed would find at this host, and leave of it. */
+/* Sets the host's `no_devices` and `cost` for the service being placed. */
 static void look_at_devices(const struct tally *t, struct tally_host *h)
 {
     const struct tally_devices *d = t->devices;
@@ -118,8 +118,8 @@ static void begin_devices(struct tally *t)
         t->devices->left[k] = devices_of(&t->devices->kinds, &t->hosts[k].capacity);
 }
 
-/* The slots of a service that count, as service_wants_slot() says of each. A run of a job takes its part, too, though
- * no slot of it is wanted between two. */
+/* Selects the slots that reserve resources, like a precomputed service_wants_slot(). A job's run always reserves
+ * them, although a job wants no slot between runs. */
 struct given {
     bool all, hosts;
     uint32_t n;
@@ -183,7 +183,7 @@ static void count_all(struct tally *t, const struct catalog *c)
         t->devices->lost[k] = fragment_of(&t->devices->left[k], &t->devices->mix);
 }
 
-/* So many more of the service are at a host, and so where that is. */
+/* Adds `delta` to the domain_count of every host in the same domain as `at`. */
 static void count_place(const struct tally *t, const struct tally_host *at, uint32_t more)
 {
     for (size_t k = 0; k < t->count; k++) {
@@ -208,7 +208,7 @@ static void look_at_tags(const struct tally *t, const struct service_spec *spec)
     }
 }
 
-/* What the strategy of the service goes by beside room and numbers. */
+/* Computes the inputs of the cheap and adaptive strategies. */
 static void look_at_strategy(struct tally *t, const struct catalog *c, const struct service *s)
 {
     enum strategy strategy = service_spec(c, s)->strategy;
@@ -227,7 +227,7 @@ static void look_at_strategy(struct tally *t, const struct catalog *c, const str
 
 void tally_keep(struct tally *t, const struct catalog *c)
 {
-    if (affinity_is_used(c)) /* `given` does not count what neighbours' instances do */
+    if (affinity_is_used(c)) /* `generation` misses changes of related services' instances */
         t->service = (struct ulid){0};
     if (t->given == c->given && !t->devices && !t->learns)
         return;
@@ -242,7 +242,7 @@ void tally_service(struct tally *t, const struct catalog *c, const struct servic
     if (!t->hosts)
         count_all(t, c);
     if (ulid_equal(&t->service, &s->id))
-        return; /* and kept since by tally_add() and tally_remove() */
+        return; /* tally_add() and tally_remove() have kept it current */
     struct given given = given_of(c, s);
 
     t->service = s->id;
@@ -273,7 +273,7 @@ void tally_service(struct tally *t, const struct catalog *c, const struct servic
         look_at_devices(t, &t->hosts[k]);
 }
 
-/* One more of the service that is being placed, or one less. */
+/* Reserves or releases the devices of one instance of the service being placed. */
 static void change_devices(const struct tally *t, struct tally_host *h,
                            const struct service_spec *spec, bool more)
 {
@@ -316,7 +316,7 @@ void tally_remove(struct tally *t, const struct ulid *node, const struct service
     h->used.memory_bytes -= spec->resources.memory_bytes;
     h->used.disk_bytes -= spec->resources.disk_bytes;
     if (t->tags && spec->over.len)
-        count_place(t, h, UINT32_MAX); /* one less */
+        count_place(t, h, UINT32_MAX); /* wraps to subtract 1 */
     if (t->devices)
         change_devices(t, h, spec, /* more= */ false);
 }
@@ -392,7 +392,8 @@ static int pack_order(const struct service_spec *spec, const struct tally_host *
     return order ? order : more_first(a->placements, b->placements);
 }
 
-/* Each tag or neighbour that is preferred makes up for one instance: all on one host would end with it. */
+/* Each satisfied preference offsets only one instance. Otherwise all instances would land on one host, and fail with
+ * it. */
 static int spread_order(const struct service_spec *spec, const struct tally_host *a,
                         const struct tally_host *b)
 {

@@ -1,9 +1,9 @@
 #ifndef KITH_CONTROL_RANK_H
 #define KITH_CONTROL_RANK_H
 /*
- * Ranks hosts. For a service's coordinator: rendezvous hashing, weighted by CPUs (Thaler and Ravishankar, 1998; a host
- * of weight w is hashed w times, which avoids floating point). For a slot's host: by its free capacity, computed from
- * the placements of the whole cluster, and by what already runs there.
+ * Ranks hosts. Coordinators are ranked by rendezvous hashing, weighted by CPUs (Thaler and Ravishankar, 1998; a host of
+ * weight w is hashed w times, which avoids floating point). Hosts for a slot are ranked by a tally: the reserved
+ * resources and instance counts of each live host, computed from all placements in the cluster.
  */
 #include "core/control/catalog/service_status.h"
 
@@ -13,70 +13,72 @@
 uint64_t rank_score(const struct ulid *service, const struct ulid *node, uint32_t weight);
 uint32_t rank_weight(const struct member *m);
 
-/* What a host gives away at most of its processors, memory and disk, as its member row has both; 0: not known, and not
- * counted. One of an earlier version does not say, and gives what it has, of its disk any. */
+/* The CPU, memory and disk that may be reserved on a host, from its member row. 0 means unknown, and is not
+ * enforced. Older hosts report no `claims`, and offer their whole capacity and unlimited disk. */
 struct resources tally_most(const struct resources *capacity, const struct resources *claims);
 
-/* A rule about another service that keeps this one from a host (colocation.h). */
+/* An affinity rule that excludes a host for the service being placed (colocation.h). */
 struct objection {
-    struct bytes other; /* empty: there is none. In a service's row */
+    struct bytes other; /* the other service's name, borrowed; empty if there is no conflict */
     enum affinity_kind kind;
-    bool own; /* the rule is this service's; else the other one's */
+    bool own; /* this service declares the rule, not the other one */
 };
 
-/* What is given away of each live host. */
+/* One live host. The fields from `service_count` on refer to the service being placed. */
 struct tally_host {
     struct ulid node;
-    struct resources capacity; /* 0: not known */
-    struct resources most;     /* tally_most() */
+    struct resources capacity; /* 0 if unknown */
+    struct resources most;     /* see tally_allocatable() */
     struct resources used;
     uint32_t placements;
-    uint32_t of_service; /* of the service that is being placed */
-    struct bytes place;  /* the value of the tag that it is spread over; in the member's row */
-    uint32_t of_place;   /* of the service, on all hosts with this one */
-    uint32_t liked;      /* tags that it prefers, and neighbours */
-    bool barred;         /* it requires others */
+    uint32_t of_service; /* the service's placements on this host */
+    struct bytes place;  /* value of the tag to spread over; borrowed from the member row */
+    uint32_t of_place;   /* the service's placements on all hosts of this domain */
+    uint32_t liked;      /* satisfied tag and affinity preferences */
+    bool barred;         /* fails the service's requirements, see tags_allow() */
     struct objection objection;
-    uint32_t shunned; /* instances there that place.not_with keeps it from */
-    uint32_t met;     /* for colocation_count() alone */
-    bool no_devices;  /* it has too few for that one, */
-    int64_t cost;     /* or it would cost so much of them (fragment.h) */
+    uint32_t shunned; /* instances here that conflict under place.not_with */
+    uint32_t met;     /* scratch for colocation_count() */
+    bool no_devices;  /* too few free devices */
+    int64_t cost;     /* device fragmentation cost (fragment.h) */
     int64_t price;    /* strategy cheap: tags_cost() */
     uint32_t starts, bad,
-        badly; /* strategy adaptive, see placement_history.h; badly: in quarters */
+        badly; /* strategy adaptive (placement_history.h); bad_quarters is 4 * bad / starts */
 };
 
-/* Counted when a slot first needs a host, which most looks at a service do not find: it walks all placements. */
-struct tally {                /* all but `mem` zeroed at first */
+/* Computed lazily, because that walks all placements and most checks of a service find no slot to fill. */
+struct tally {                /* to initialize, zero everything and set `mem` */
     struct arena *mem;        /* borrowed */
-    struct tally_host *hosts; /* by id; NULL: not counted yet */
+    struct tally_host *hosts; /* sorted by id; NULL until computed */
     size_t count;
-    struct ulid service;           /* whose `of_service` are counted */
-    struct tally_devices *devices; /* NULL: no host has any */
-    const struct catalog *tags;    /* NULL: tags mean nothing to that service */
-    uint64_t given;                /* of the catalog, as far as it is counted */
-    bool learns;                   /* what is known of a service goes by its instances, too: */
-    uint32_t starts;               /* of it on all hosts */
-    bool awaits;                   /* a neighbour that is to be placed before it lacks a host */
-    const struct service_spec
-        *applied; /* what is only thought through: as if these were applied, */
+    struct ulid service;           /* the service being placed */
+    struct tally_devices *devices; /* NULL if no host has devices */
+    const struct catalog *tags;    /* for tag lookups; NULL if the service has no tag rules */
+    uint64_t given;  /* the value of the catalog's change counter that the tally reflects */
+    bool learns;     /* the tally includes start history, which depends on instances */
+    uint32_t starts; /* the service's starts on all hosts */
+    bool awaits;     /* a related service that must be placed first has no host yet */
+    const struct service_spec *applied; /* for dry runs: specifications to treat as applied */
     uint32_t applied_n;
-    struct supposed *supposed; /* and colocation_suppose() */
+    struct supposed *supposed; /* for dry runs: see colocation_assume() */
 };
 
-/* For a coordinator, which decides again and again: at the beginning of a turn, drops what is counted unless it still
- * holds. Each slot that was given a host since, and told by tally_add(), is to count `given` up. */
+/* Lets a coordinator reuse the tally across turns: call at the start of a turn, to discard it if it is stale. To
+ * keep it valid, increment `generation` for each written placement that tally_add() has accounted for. */
 void tally_keep(struct tally *t, const struct catalog *c);
-/* Counts everything, if that is not done, and `of_service` of each host, if the service is another than before. */
+/* Selects the service to place. Computes the totals on first use, and the per-service fields when the service
+ * differs from the last call. */
 void tally_service(struct tally *t, const struct catalog *c, const struct service *s);
 void tally_add(struct tally *t, const struct ulid *node, const struct service_spec *spec);
 void tally_remove(struct tally *t, const struct ulid *node, const struct service_spec *spec);
-struct tally_host *tally_find(const struct tally *t, const struct ulid *node); /* NULL: none */
+struct tally_host *tally_find(const struct tally *t, const struct ulid *node); /* NULL if absent */
 bool tally_fits(const struct tally_host *h, const struct service_spec *spec);
-/* It fits only since more is given away there than there is. */
+/* Whether one more instance would exceed the host's physical CPU or memory. */
 bool tally_crowds(const struct tally_host *h, const struct service_spec *spec);
-uint32_t tally_permille(const struct tally_host *h, const struct service_spec *spec); /* with it */
-/* Which is the better host for the service, whatever the slot: < 0: a. 0: the higher tally_score() decides. */
+/* The reserved fraction of CPU or memory, whichever is higher, with one more instance. */
+uint32_t tally_permille(const struct tally_host *h, const struct service_spec *spec);
+/* Compares hosts for the service, regardless of the slot. Negative if `a` is better. In a tie, the higher
+ * tally_score() wins. */
 int tally_order(const struct service_spec *spec, const struct tally_host *a,
                 const struct tally_host *b);
 uint64_t tally_score(const struct service *s, const struct slot *slot, const struct tally_host *h);

@@ -23,7 +23,7 @@ bool regroup_moves(const struct service_spec *spec)
            spec->partition != PARTITION_OWNER;
 }
 
-/* No slot of it is on its way, and each host has answered: it may still refuse one that it has not spoken of. */
+/* No slot is moving, and every live host has reported its instance. An unreported instance may still be refused. */
 static bool is_at_rest(const struct catalog *c, const struct service *s)
 {
     struct placement *p;
@@ -36,7 +36,7 @@ static bool is_at_rest(const struct catalog *c, const struct service *s)
     return service_running(c, s) <= service_wanted(c, s);
 }
 
-/* `why`: the end of a sentence about the host that it leaves. Nothing happens where no other host takes it. */
+/* Moves the slot, if another host can run it. In the recorded reason, `why` follows the name of the old host. */
 static void move(struct look *l, struct service *s, const struct placement *p, struct buf *why)
 {
     const struct catalog *c = &l->context->catalog;
@@ -53,7 +53,7 @@ static void move(struct look *l, struct service *s, const struct placement *p, s
     (void)place_write(l->context, l->turn, s, &p->slot, &row);
 }
 
-/* Its first slot that runs against a rule: where no other host takes that, none takes the others. */
+/* Moves the first slot that violates a rule. If no other host accepts that slot, none would accept the others. */
 static void mend(struct look *l, struct service *s)
 {
     const struct catalog *c = &l->context->catalog;
@@ -77,8 +77,8 @@ static void mend(struct look *l, struct service *s)
     buf_deinit(&why);
 }
 
-/* Of the hosts that would take it but for place.not_with, the one with the fewest in its way. NULL: there is none, or
- * one takes it as things are. */
+/* Among the hosts that only place.not_with excludes, returns the one with the fewest conflicting instances. Returns
+ * NULL if there is none, or if some host is already eligible. */
 static const struct tally_host *easiest(struct look *l, struct service *s)
 {
     const struct catalog *c = &l->context->catalog;
@@ -103,7 +103,8 @@ static const struct tally_host *easiest(struct look *l, struct service *s)
     return best;
 }
 
-/* No slot of it has a host, or data that tie it to one: whoever is on that host is moved by mend(). */
+/* Whether the service runs nowhere and has no data that binds it to a host. If it has, fix_violation() moves the
+ * conflicting instances off that host. */
 static bool is_homeless(const struct catalog *c, const struct service *s)
 {
     struct placement *p;
@@ -156,7 +157,7 @@ static void look_at(struct look *l, struct service *s)
         mend(l, s);
 }
 
-/* Whoever has the rule gives way first; those that it names only if it does not. */
+/* Services that declare a rule move first. The services that it names move only if the declaring one does not. */
 static bool look_at_all(struct place *place, struct context *c, struct turn *t)
 {
     struct arena mem = {0};

@@ -13,17 +13,18 @@
 
 struct context;
 
-#define REGROUP_LOOK (1 * KITH_SEC) /* at most so often */
+#define REGROUP_LOOK (1 * KITH_SEC) /* minimum time between checks */
 
-struct regroup {    /* a zeroed one is valid */
-    uint64_t given; /* of the catalog, when it was last looked at */
-    bool broken;    /* some rule was, then, or a service ran nowhere */
+struct regroup {    /* valid when zeroed */
+    uint64_t given; /* the catalog's change counter at the last check */
+    bool broken;    /* the last check found a violated rule, or a service that runs nowhere */
     kith_time look_us;
 };
 
-/* Not what has data that count or an owner, and no run of a job: a person decides about those. */
+/* Whether the service may be moved automatically. Jobs and per-host, stateful and `partition: owner` services are
+ * left to the operator. */
 bool regroup_moves(const struct service_spec *spec);
-/* Returns when to come again. */
+/* Returns the next deadline. */
 kith_time regroup_settle(struct place *place, struct regroup *r, struct context *c, struct turn *t);
 
 #endif

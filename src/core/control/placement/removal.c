@@ -8,14 +8,14 @@
 
 #include <string.h>
 
-struct doomed { /* a row that is to be deleted */
+struct doomed {
     struct doomed *next;
     struct bytes key;
     uint64_t major;
 };
 
-/* The keys first, in one walk: it cannot go on from a row that is gone, and from the start it would pass all
- * tombstones once more for each row. */
+/* Collects the keys first: iteration cannot continue from a deleted row, and restarting would rescan all tombstones
+ * for each row. */
 static void delete_rows(struct context *c, struct turn *t, enum table_id table, struct bytes prefix)
 {
     struct arena mem = {0};
@@ -36,7 +36,7 @@ static void delete_rows(struct context *c, struct turn *t, enum table_id table, 
     arena_deinit(&mem);
 }
 
-/* What hangs on a service's id. */
+/* Deletes the rows whose keys start with the service's id. */
 static void delete_parts(struct context *c, struct turn *t, struct bytes id)
 {
     delete_rows(c, t, TABLE_ID_PLACEMENT, id);
@@ -89,7 +89,7 @@ static void remove_all(struct context *c, struct turn *t, struct service *s)
     arena_deinit(&mem);
 }
 
-/* Its specification was deleted with the service; this state of it was written apart from that. */
+/* Whether the service row was written concurrently with a removal, which deleted its specification. */
 static bool is_remnant(const struct turn *t, const struct service *s)
 {
     uint8_t key[2 * sizeof(s->id.b)];
@@ -99,7 +99,7 @@ static bool is_remnant(const struct turn *t, const struct service *s)
     return state_is_deleted(t->state, TABLE_ID_SPEC, bytes_of(key, sizeof(key)));
 }
 
-/* What runs of it stops everywhere as if it had just been removed, in order. */
+/* Marks the service as removed again, so that its instances stop in order. */
 static void condemn(struct context *c, struct turn *t, const struct service *s)
 {
     struct service_row row = s->row;
@@ -113,7 +113,7 @@ static void condemn(struct context *c, struct turn *t, const struct service *s)
     buf_deinit(&value);
 }
 
-/* The name went with a removal that did not know of its present specification. */
+/* Restores a name that was deleted by a removal concurrent with the current specification. */
 static void take_name_again(struct context *c, struct turn *t, const struct service *s)
 {
     struct name_row row = {.service = s->id};

@@ -15,11 +15,12 @@
 
 struct place;
 
-/* As the coordinator of a service, which may be one that only others' rows speak of. True: it is gone or
- * going, and may be freed: it is not to be looked at again. */
+/* Called by the coordinator, even for a service known only from references in other rows. Returns true if the
+ * service is unknown, removed or being removed; `s` may then have been freed. */
 bool removal_settle(struct place *place, struct context *c, struct turn *t, struct service *s);
 
-/* Deletes all rows of a service, and its names, whatever runs of it. `id` and `name` do not point into the catalog. */
+/* Deletes all rows and names of a service, even if instances still run. `id` and `name` must not point into the
+ * catalog. */
 void removal_now(struct context *c, struct turn *t, const struct ulid *id, struct bytes name);
 
 #endif

@@ -6,7 +6,7 @@
 #include "core/control/placement/devices.h"
 #include "core/control/placement/hold.h"
 
-/* What a host has left to give; all, where that is not known. */
+/* Returns UINT64_MAX if the capacity is unknown. */
 static uint64_t left(uint64_t capacity, uint64_t used)
 {
     if (!capacity)
@@ -20,7 +20,7 @@ static void print_processors(struct buf *out, uint64_t millis)
                (unsigned long long)(millis % 1000 / 10));
 }
 
-/* In the unit of which there are ten at least, as far as there are units. */
+/* Uses the largest unit, up to GiB, in which the value is at least 10. */
 static void print_memory(struct buf *out, uint64_t bytes)
 {
     static const char *const units[] = {"B", "KiB", "MiB", "GiB"};
@@ -76,7 +76,7 @@ void room_explain(struct buf *out, const struct catalog *c, const struct service
     const struct resources *needs = &spec->resources;
     const struct tally_host *most_cpu = NULL, *most_memory = NULL, *most_disk = NULL;
     uint64_t cpu = 0, memory = 0, disk = 0;
-    bool fits = false, lacks = true; /* devices, everywhere */
+    bool fits = false, lacks = true;
     bool alone = choice_is_alone(spec), taken = true;
     bool barred = true, others = false, objected = false, runs_image = false;
 
@@ -93,7 +93,7 @@ void room_explain(struct buf *out, const struct catalog *c, const struct service
         barred = barred && h->barred;
         runs_image = runs_image || tags_allow_image(members_get(c->members, &h->node), spec);
         objected = objected || h->objection.other.len;
-        if (h->barred || h->objection.other.len) { /* its room is of no use */
+        if (h->barred || h->objection.other.len) { /* excluded, so its capacity is irrelevant */
             others = true;
             continue;
         }

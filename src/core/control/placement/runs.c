@@ -11,16 +11,16 @@
 #include "lib/base/hlc.h"
 #include "lib/base/plant.h"
 
-/* What is known of one job. */
+/* A snapshot of one job's state. */
 struct job {
     struct service *service;
     const struct job_spec *says;
     struct slot slot;
-    const struct placement *placed; /* NULL: it never was */
-    struct job_row claims;          /* lists in mem */
+    const struct placement *placed; /* NULL if never placed */
+    struct job_row claims;          /* its lists are allocated in `mem` */
     struct arena mem;
     int64_t now_ms;
-    int64_t next_ms; /* after the run that is being placed; 0: none, or nobody knows */
+    int64_t next_ms; /* scheduled time after the run being placed; 0 if none or unknown */
 };
 
 static void look_at(struct job *j, const struct context *c, const struct turn *t, struct service *s)
@@ -38,9 +38,9 @@ static void come_again(struct place *place, const struct turn *t, kith_time in_u
     place->runs_us = kith_time_min(place->runs_us, t->now_us + kith_time_min(in_us, RUNS_LOOK));
 }
 
-/* ---- its slot ---- */
+/* ---- the job's slot ---- */
 
-/* The slot is empty; what was due until then is over. */
+/* Empties the slot, and marks all runs scheduled up to `until_ms` as handled. */
 static void withdraw(struct context *c, struct turn *t, struct job *j, int64_t until_ms,
                      const char *why)
 {
@@ -50,7 +50,7 @@ static void withdraw(struct context *c, struct turn *t, struct job *j, int64_t u
     (void)place_write(c, t, j->service, &j->slot, &row);
 }
 
-/* Others are to know that it waits. */
+/* Records in the placement that the run waits for capacity, for other coordinators to see. */
 static void tell_waiting(struct context *c, struct turn *t, struct job *j, int64_t run_ms)
 {
     const struct placement_row *is = j->placed ? &j->placed->row : NULL;
@@ -65,7 +65,7 @@ static void tell_waiting(struct context *c, struct turn *t, struct job *j, int64
         (void)place_write(c, t, j->service, &j->slot, &row);
 }
 
-/* On the host that is best now. */
+/* Places the run on the best host. Returns false if none fits or the write fails. */
 static bool place_run(struct place *place, struct context *c, struct turn *t, struct job *j,
                       const struct ulid *run, int64_t run_ms, const char *why)
 {
@@ -82,7 +82,7 @@ static bool place_run(struct place *place, struct context *c, struct turn *t, st
     tally_service(&tally, &c->catalog, j->service);
     waiting_reserve(place, c, t, &own, &tally);
     tally_service(&tally, &c->catalog, j->service);
-    if (j->placed) /* what it has where it was not started is free for it */
+    if (j->placed) /* release the reservation on the host that did not start it */
         tally_remove(&tally, &j->placed->row.node, service_spec(&c->catalog, j->service));
     const struct tally_host *h = choice_best(place, c, t, &v, &tally, &fitting);
 
@@ -101,9 +101,9 @@ static bool place_run(struct place *place, struct context *c, struct turn *t, st
     return done;
 }
 
-/* ---- times that have passed ---- */
+/* ---- missed runs ---- */
 
-/* By the wall clock of the one who placed it; zero while that is ahead. */
+/* The age of a placement, whose timestamp is from its writer's wall clock; 0 if that is in the future. */
 static kith_time age_us(const struct turn *t, const struct placement *p)
 {
     struct row row;
@@ -114,7 +114,7 @@ static kith_time age_us(const struct turn *t, const struct placement *p)
     return us > 0 ? us : 0;
 }
 
-/* Since when a run for this time could begin: one that was to wait for another's end, since that. */
+/* When the run became able to start: its scheduled time or, if it was queued, the end of the previous run. */
 static int64_t ready_ms(const struct job *j, const struct turn *t, int64_t run_ms)
 {
     int64_t free_ms = j->placed ? j->now_ms - age_us(t, j->placed) / KITH_MS : 0;
@@ -142,19 +142,19 @@ static void tell_missed(const struct turn *t, const struct job *j)
 /* ---- a run that was placed ---- */
 
 enum run_course {
-    RUN_GOES_ON, /* or is about to begin */
+    RUN_GOES_ON, /* or about to start */
     RUN_OVER,
     RUN_FREE, /* its host will not start it */
 };
 
-/* Another host may have it, or after RUNS_AVOID the same again. */
+/* The run may go to another host, or to the same one after RUNS_AVOID. */
 static enum run_course refused(struct place *place, const struct turn *t, const struct placement *p)
 {
     avoid_host(&place->avoids, p, RUNS_AVOID, t->now_us);
     return RUN_FREE;
 }
 
-/* Nobody was granted it yet. */
+/* Checks a run that has not been granted to any host yet. */
 static enum run_course unclaimed(struct place *place, struct context *c, struct turn *t,
                                  struct job *j)
 {
@@ -179,7 +179,7 @@ static enum run_course unclaimed(struct place *place, struct context *c, struct 
     return RUN_GOES_ON;
 }
 
-/* A host that is silent may still run it. */
+/* The run may still be executing on an unreachable host. */
 static enum run_course silent(struct place *place, const struct context *c, const struct turn *t,
                               const struct ulid *node)
 {
@@ -193,7 +193,7 @@ static enum run_course silent(struct place *place, const struct context *c, cons
     return RUN_GOES_ON;
 }
 
-/* Its host withdrew it before the grant arrived there, and starts it when the placement names that host again. */
+/* The host withdrew the run before the grant arrived, and will start it when the placement names that host again. */
 static bool awaits_placement(const struct instance *i)
 {
     struct arena mem = {0};
@@ -217,7 +217,7 @@ static void place_at_holder(struct context *c, struct turn *t, struct job *j,
     (void)place_write(c, t, j->service, &j->slot, &row);
 }
 
-/* That host started it, or will. */
+/* Checks a granted run, which run->node has started or will start. */
 static enum run_course claimed(struct place *place, struct context *c, struct turn *t,
                                struct job *j, const struct job_run *run)
 {
@@ -226,7 +226,7 @@ static enum run_course claimed(struct place *place, struct context *c, struct tu
 
     if (!node_lives(&c->catalog, &run->node))
         return i && i->done ? RUN_OVER : silent(place, c, t, &run->node);
-    if (!i) { /* its row is on its way, or was dropped long ago */
+    if (!i) { /* the instance row is in transit, or was deleted long ago */
         come_again(place, t, RUNS_LOOK);
         return j->now_ms > run->run_ms + RUNS_LATE / KITH_MS ? RUN_OVER : RUN_GOES_ON;
     }
@@ -268,8 +268,8 @@ static void follow(struct place *place, struct context *c, struct turn *t, struc
                  "the run has finished");
         break;
     case RUN_FREE:
-        if (age_us(t, p) <
-            PLACE_RETRY) /* else two that see the hosts otherwise answer each other */
+        /* Otherwise two coordinators with different views of the hosts would overwrite each other in a tight loop. */
+        if (age_us(t, p) < PLACE_RETRY)
             come_again(place, t, PLACE_RETRY - age_us(t, p));
         else
             (void)place_run(place, c, t, j, &id, p->row.run_ms, "its host did not start it");
@@ -281,9 +281,9 @@ static void follow(struct place *place, struct context *c, struct turn *t, struc
     }
 }
 
-/* ---- the next one ---- */
+/* ---- the next run ---- */
 
-/* When the service was last changed: what was due before was another one's. */
+/* When the service last changed. Earlier scheduled times belong to a previous version. */
 static int64_t changed_ms(const struct service *s)
 {
     struct row row;
@@ -292,14 +292,14 @@ static int64_t changed_ms(const struct service *s)
     return hlc_wall_us(row.version.minor) / KITH_MS;
 }
 
-/* What is later than now was said by a clock that was ahead. */
+/* Raises *last_ms to `ms`. Future times are ignored, because they come from a clock that was ahead. */
 static void reach(int64_t *last_ms, int64_t ms, int64_t now_ms)
 {
     if (ms > *last_ms && ms <= now_ms)
         *last_ms = ms;
 }
 
-/* Nothing that was due until then is to run. */
+/* Runs scheduled at or before the returned time must not start. */
 static int64_t settled_ms(const struct job *j)
 {
     int64_t last_ms = 0;
@@ -311,7 +311,7 @@ static int64_t settled_ms(const struct job *j)
     return last_ms;
 }
 
-/* The one run of a version; false: it was. */
+/* A `once` job has one run per version. Computes that run's id and time, and returns whether it is still due. */
 static bool is_due_once(const struct job *j, struct ulid *ret, int64_t *ret_ms)
 {
     *ret_ms = ulid_ms(&j->service->row.spec);
@@ -399,7 +399,7 @@ bool runs_wait_for_data(const struct catalog *c, const struct service *s, struct
            !ulid_is_zero(ret) && !node_lives(c, ret);
 }
 
-/* Its host says that the run has ended: the coordinator is about to withdraw it. */
+/* The host has reported the run as finished, so the coordinator is about to withdraw it. */
 static bool has_ended(const struct context *c, const struct job *j)
 {
     const struct instance *i = catalog_placed(&c->catalog, j->placed);

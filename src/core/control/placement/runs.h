@@ -19,23 +19,24 @@
 #include "core/control/placement/vacancy.h"
 
 #define RUNS_LATE  (60 * KITH_SEC)
-#define RUNS_AVOID (10 * KITH_SEC) /* a host that did not start one */
+#define RUNS_AVOID (10 * KITH_SEC) /* backoff for a host that did not start a run */
 #define RUNS_LOST  VACANCY_BACK
 #define RUNS_LOOK  (30 * KITH_SEC)
 
 struct context;
 
-/* For a job that is to run, at its coordinator. place->runs_us is lowered to when to come again. */
+/* Called by the coordinator of an active job. Lowers place->runs_us to the next deadline. */
 void runs_settle(struct place *place, struct context *c, struct turn *t, struct service *s);
 
-/* Begins a run now, at whichever peer, of a job that is to run. NULL: it is placed; else why not, for people. */
+/* Starts a run of an active job now. Any host may call this. Returns NULL if the run was placed, or else an error
+ * message for the user. */
 const char *runs_start(struct place *place, struct context *c, struct turn *t, struct service *s,
                        struct ulid *ret);
 
-/* When it is due next, as this peer knows; 0: it has no times, or its zone is not known here. */
+/* The job's next scheduled time; 0 if it has none, or if its time zone is unknown on this host. */
 int64_t runs_next_ms(struct context *c, struct turn *t, const struct service *s);
 
-/* A run is due, and waits for a host that is not there and has the job's data: *ret. */
+/* Whether a due run is waiting for an absent host that has the job's data. Stores that host in *ret. */
 bool runs_wait_for_data(const struct catalog *c, const struct service *s, struct ulid *ret);
 
 #endif

@@ -35,7 +35,7 @@ static struct ulid drain_command(const struct state *state, const struct ulid *n
     return there ? says.command : (struct ulid){0};
 }
 
-/* Zero: no command did, but something that happened, such as the loss of a host. */
+/* Returns the id of the command that caused the placement, or zero for another cause, such as the loss of a host. */
 static struct ulid cause_of(const struct context *c, const struct turn *t, const struct service *s,
                             const struct placement *former, const struct placement_row *row)
 {
@@ -67,7 +67,7 @@ void slot_moves_next(const struct context *c, const struct turn *t, const struct
     bool stays = ulid_equal(&was->node, &row->node);
     uint32_t n = 0;
 
-    if (!was->moves_n) /* the row that says how it came there is overwritten now */
+    if (!was->moves_n) /* preserve the first placement, whose row is being overwritten */
         room[n++] = slot_moves_first(former);
     for (uint32_t k = !stays && was->moves_n == PLACEMENT_ROW_MOVES_MAX_ITEMS; k < was->moves_n;
          k++)

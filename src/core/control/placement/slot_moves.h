@@ -6,12 +6,12 @@
  */
 #include "core/control/common/context.h"
 
-/* Fills in `cause`, unless that is given, and `moves`, which then points to `room`. */
+/* Sets row->cause unless it is already set, and row->moves, which then points into `storage`. */
 void slot_moves_next(const struct context *c, const struct turn *t, const struct service *s,
                      const struct placement *former, struct placement_row *row,
                      struct placement_move room[PLACEMENT_ROW_MOVES_MAX_ITEMS]);
 
-/* How a slot without a list came to its host. */
+/* Synthesizes the first history entry for a placement that has no list. */
 struct placement_move slot_moves_first(const struct placement *p);
 
 #endif

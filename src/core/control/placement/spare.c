@@ -2,14 +2,14 @@
 
 #include "core/control/placement/hold.h"
 
-/* It is well, and could have any slot. */
+/* Whether the instance is healthy and could take over any numbered slot. */
 static bool is_fit(const struct catalog *c, const struct instance *i)
 {
     return instance_healthy(c, i) && node_lives(c, instance_node(i)) && !i->given_up &&
            i->slot_len == SLOT_ORDINAL_LEN;
 }
 
-/* Its slot has another one. */
+/* Whether the placement of its slot names another healthy instance. */
 static bool is_spare(const struct catalog *c, const struct instance *i)
 {
     struct slot slot = instance_slot(i);

@@ -7,10 +7,11 @@
  */
 #include "core/control/catalog/service_status.h"
 
-/* One of `from`, or of any slot that has another healthy one when `from` is NULL. NULL: none. */
+/* Returns a healthy instance of slot `from` or, if `from` is NULL, of any slot that has a second healthy one.
+ * Returns NULL if there is none. */
 const struct instance *spare_find(const struct catalog *c, const struct service *s,
                                   const struct slot *from);
-/* The lowest wanted slot without a healthy instance. False: there is none. */
+/* Finds the lowest wanted slot that has not completed and has no healthy instance. Returns false if there is none. */
 bool spare_wanted(const struct catalog *c, const struct service *s, struct slot *ret);
 
 #endif

@@ -14,7 +14,7 @@ static bool withdraw(struct context *c, struct turn *t, const struct service *s,
     return place_write(c, t, s, slot, &row);
 }
 
-/* Before it ends a healthy one takes over a lower slot that has none. False: all have one. */
+/* Reassigns a healthy instance of `from` to a lower slot that lacks one. Returns false if no slot lacks one. */
 static bool hand_down(struct context *c, struct turn *t, struct service *s, const struct slot *from)
 {
     struct vacancy v = {.service = s,
@@ -29,7 +29,7 @@ static bool hand_down(struct context *c, struct turn *t, struct service *s, cons
     return true;
 }
 
-/* The highest that is placed and not wanted, from this one down. NULL: none. */
+/* Searches downwards from `p` for a slot that is placed but not wanted. Returns NULL if there is none. */
 static struct placement *highest_surplus(const struct catalog *c, const struct service *s,
                                          struct placement *p)
 {
@@ -49,7 +49,7 @@ void surplus_withdraw(struct context *c, struct turn *t, struct service *s)
 
         lacks = lacks && hand_down(c, t, s, &slot);
         done = withdraw(c, t, s, &slot, "exceeds the service's count");
-        p = catalog_placement(s, &slot); /* the one that says so */
+        p = catalog_placement(s, &slot); /* the write has replaced the placement */
     }
 }
 

@@ -19,7 +19,7 @@ void vacancy_joined(struct place *p, const struct turn *t)
     p->contests_n = 0;
 }
 
-/* This peer may not have heard yet what the others know. What is younger than that is not old news. */
+/* Just after a join, this host may lack rows that others have. Services created since the join are exempt. */
 static bool on_hold(struct place *p, const struct turn *t, const struct vacancy *v)
 {
     kith_time until_us =
@@ -31,7 +31,7 @@ static bool on_hold(struct place *p, const struct turn *t, const struct vacancy 
     return true;
 }
 
-/* ---- what another has just decided ---- */
+/* ---- conflicts between coordinators ---- */
 
 static struct contest *find_contest(const struct place *p, const struct vacancy *v)
 {
@@ -65,8 +65,8 @@ static kith_time decided_us(const struct placement *p)
     return hlc_wall_us(row.version.minor);
 }
 
-/* Another one, who sees this otherwise, decided a moment ago. Else two of them answer each other as fast as rows
- * travel. */
+/* Whether another coordinator decided too recently to be overridden. Without this delay, two coordinators that
+ * disagree would overwrite each other as fast as rows replicate. */
 static bool is_contested(struct place *p, const struct catalog *c, const struct turn *t,
                          const struct vacancy *v, unsigned doublings)
 {
@@ -84,10 +84,11 @@ static bool is_contested(struct place *p, const struct catalog *c, const struct 
     return true;
 }
 
-/* ---- nothing runs ---- */
+/* ---- slots without a running instance ---- */
 
-/* What its host says of the one that is named, whose port only tells of it when it has one and listened there: without
- * a check nobody knows that it ever did, and a host that says that it is back soon is believed. */
+/* Probes a lost host, and then the instance's port if it has one. *ret_sure is set if a refusal proves that the
+ * instance is gone. It does not if the host announced a restart and the service has no health check, since the
+ * instance may never have listened. */
 static enum answer ask(struct place *p, struct turn *t, const struct member *host,
                        const struct instance *i, bool checked, bool *ret_sure)
 {
@@ -95,7 +96,7 @@ static enum answer ask(struct place *p, struct turn *t, const struct member *hos
     const struct lost_host *lost = lost_find(&p->lost, &host->id);
     struct arena mem = {0};
 
-    /* There is no process yet, or another machine has the host's place. */
+    /* There is no process yet, or another machine has replaced the host. */
     *ret_sure = !i || i->state == INSTANCE_STATE_PENDING || (lost && lost->replaced);
     if ((answer != ANSWER_ACCEPTS && answer != ANSWER_REFUSES) || !i || !i->ports_n ||
         i->state != INSTANCE_STATE_RUNNING)
@@ -105,10 +106,10 @@ static enum answer ask(struct place *p, struct turn *t, const struct member *hos
 
     arena_deinit(&mem);
     *ret_sure = own == ANSWER_REFUSES && (checked || !host->restarting);
-    return own == ANSWER_SILENCE ? ANSWER_REFUSES : own; /* a firewall may stand before that port */
+    return own == ANSWER_SILENCE ? ANSWER_REFUSES : own; /* a firewall may block that port */
 }
 
-/* True: it is free. */
+/* For a slot on a lost host: returns true once the slot may be placed elsewhere. */
 static bool is_silent_for_good(struct place *p, const struct catalog *c, struct turn *t,
                                const struct member *host, const struct instance *i,
                                struct vacancy *v)
@@ -131,7 +132,7 @@ static bool is_silent_for_good(struct place *p, const struct catalog *c, struct 
         v->why = sure ? "it is gone from its host" : "its host's daemon did not come back";
         until_us = sure ? t->now_us : lost_us + VACANCY_BACK;
         if (!sure && host->restarting)
-            until_us = KITH_NEVER; /* it is looked at again when it is not */
+            until_us = KITH_NEVER; /* rechecked when the host is no longer restarting */
         break;
     default:
         v->why = "its host is gone";
@@ -145,7 +146,7 @@ static bool is_silent_for_good(struct place *p, const struct catalog *c, struct 
     return t->now_us >= until_us;
 }
 
-/* It was to take over this slot, and has another one that names it as well. */
+/* The instance was meant to take over this slot, but serves another slot whose placement also names it. */
 static bool is_elsewhere(const struct catalog *c, const struct instance *i, const struct slot *slot)
 {
     return i && !instance_is_of(i, slot) && instance_placed(c, i);
@@ -162,7 +163,7 @@ kith_time vacancy_unheard_wait(const struct place *p, kith_time age_us, kith_tim
     return kith_time_min(VACANCY_UNHEARD_SURGE - age_us, until_us - now_us);
 }
 
-/* Its host lives, and has said nothing of it for long: a disk that takes no writes keeps all that it would say. */
+/* The host is alive but has not reported the instance in time. A stalled disk, for example, blocks all its reports. */
 static bool is_unheard(struct place *p, const struct turn *t, struct vacancy *v)
 {
     kith_time wait_us = vacancy_unheard_wait(p, t->wall_us - decided_us(v->former), t->now_us);
@@ -178,7 +179,7 @@ static bool is_unheard(struct place *p, const struct turn *t, struct vacancy *v)
     return true;
 }
 
-/* It was named a moment ago, and its host may not have heard of that when it gave it up. */
+/* The placement is so new that the host's last report may predate it. */
 static bool is_news(struct place *p, const struct turn *t, const struct placement *former)
 {
     kith_time age_us = t->wall_us - decided_us(former);
@@ -189,7 +190,7 @@ static bool is_news(struct place *p, const struct turn *t, const struct placemen
     return true;
 }
 
-/* Its host lives. */
+/* For a slot on a live host: whether that host has released the slot, or failed to run it. */
 static bool is_given_back(struct place *p, const struct turn *t, const struct instance *i,
                           struct vacancy *v)
 {
@@ -222,7 +223,8 @@ static bool is_given_back(struct place *p, const struct turn *t, const struct in
     return true;
 }
 
-/* What has it, has to have ended by now: also where its host answers, and its daemon stands still. */
+/* After the lease expires its holder must have stopped, even if the host still responds and only its daemon is
+ * stalled. */
 static bool has_lapsed(struct place *p, const struct catalog *c, const struct turn *t,
                        struct vacancy *v)
 {
@@ -240,7 +242,7 @@ static bool has_lapsed(struct place *p, const struct catalog *c, const struct tu
     return true;
 }
 
-/* A standby has taken its volumes over, so what may still run on the former host is of no use. */
+/* A standby has taken over the volumes, so an instance still running on the previous host is useless. */
 static bool has_failed_over(const struct catalog *c, struct vacancy *v)
 {
     const struct volume *volume =
@@ -272,7 +274,8 @@ static bool is_free(struct place *p, const struct catalog *c, struct turn *t, st
         avoid_pardon(&p->avoids, former, &anchor->home);
     v->former_name = node_name(c, &former->row.node);
     v->why = "it serves another slot";
-    if (is_elsewhere(c, i, &v->slot)) /* else it and its host can swap two slots without end */
+    /* Wait, or coordinator and host could swap two slots forever. */
+    if (is_elsewhere(c, i, &v->slot))
         return !is_news(p, t, former);
     if (node_lives(c, &former->row.node))
         return is_given_back(p, t, i, v) &&
@@ -285,7 +288,7 @@ static bool is_free(struct place *p, const struct catalog *c, struct turn *t, st
            is_silent_for_good(p, c, t, host, i, v);
 }
 
-/* They are on a host that is not there: no other one will do. */
+/* Whether the slot is bound to a host that is down. */
 static bool waits_for_data(struct place *p, const struct catalog *c, const struct turn *t,
                            const struct vacancy *v)
 {
@@ -295,7 +298,8 @@ static bool waits_for_data(struct place *p, const struct catalog *c, const struc
            !node_lives(c, &holder);
 }
 
-/* What it is sent to has one of it that goes on, since it was there a moment ago. */
+/* Finds an instance of the slot that still runs on the target of a move, because the slot has only just left that
+ * host. */
 static const struct instance *find_there(const struct vacancy *v)
 {
     const struct sorted_list *all = service_instances(v->service);
@@ -313,7 +317,7 @@ static const struct instance *find_there(const struct vacancy *v)
     return NULL;
 }
 
-/* Nobody was to have the slot for a moment, so what had it has not heard of that yet. */
+/* If the slot was withdrawn only briefly, finds its old instance, which has not been signalled to stop yet. */
 static const struct instance *find_leaving(struct place *p, const struct catalog *c,
                                            const struct turn *t, struct vacancy *v)
 {
@@ -335,7 +339,7 @@ static const struct instance *find_leaving(struct place *p, const struct catalog
     return i;
 }
 
-/* What its placement names has ended, or is about to, so that another host can begin with its data (handing.h). */
+/* The placed instance is stopping or has stopped, so that another host can take over its data (handing.h). */
 static bool is_handed_over(const struct catalog *c, const struct placement *former)
 {
     const struct instance *i = former && placement_moves(former) ? catalog_placed(c, former) : NULL;

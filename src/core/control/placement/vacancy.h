@@ -41,74 +41,77 @@
 #include "core/control/placement/rank.h"
 #include "core/control/placement/version_check.h"
 
-#define PLACE_HOLD            (1 * KITH_SEC)
-#define PLACE_HOLD_MAX        (5 * KITH_SEC) /* while members keep coming */
-#define PLACE_CONTEST         (1 * KITH_SEC) /* by the wall clock of the one that decided */
-#define CONTEST_MAX           6              /* it doubles so often: 64 s */
+/* Decisions are deferred this long after a member joins; see vacancy_joined(). */
+#define PLACE_HOLD     (1 * KITH_SEC)
+#define PLACE_HOLD_MAX (5 * KITH_SEC) /* limit of the hold while members keep joining */
+/* Initial delay before overriding another coordinator's decision, from that decision's timestamp. */
+#define PLACE_CONTEST         (1 * KITH_SEC)
+#define CONTEST_MAX           6 /* doublings of PLACE_CONTEST, to 64 s */
 #define CONTESTS_MAX          1024
 #define VACANCY_BACK          (60 * KITH_SEC)
 #define VACANCY_ALONE         (30 * KITH_SEC) /* partition: available */
 #define VACANCY_UNHEARD       (15 * KITH_SEC)
 #define VACANCY_UNHEARD_SURGE (5 * KITH_MIN)
-#define VACANCY_NEWS          (1 * KITH_SEC)  /* until it is known what a host says to it */
-#define VACANCY_HEARD         (250 * KITH_MS) /* until an instance's host knows what was decided */
+#define VACANCY_NEWS          (1 * KITH_SEC)  /* round trip of a placement to its host */
+#define VACANCY_HEARD         (250 * KITH_MS) /* time for a placement to reach its host */
 
-/* How often this peer replaced what others decided for a slot. */
+/* How often this host has overridden other coordinators' decisions for a slot. */
 struct contest {
     struct ulid service;
     struct slot slot;
     unsigned times;
 };
 
-/* What a peer remembers for its decisions. */
-struct place { /* a zeroed one is valid */
+/* The scheduler's local state. */
+struct place { /* valid when zeroed */
     struct avoids avoids;
     struct lost lost;
     struct canaries trials;
-    struct tally tally; /* kept from turn to turn; in: */
+    struct tally tally; /* cached across turns, allocated in tally_mem */
     struct arena tally_mem;
     struct contest *contests;
     size_t contests_n;
-    kith_time joined_us;       /* when somebody last became alive, as seen here; the start, too */
-    int64_t joined_ms;         /* the same by the wall clock */
-    kith_time joining_from_us; /* the first of a row of such moments */
-    kith_time at_us;           /* when services that were left alone are looked at again */
-    kith_time runs_us;         /* when jobs are; KITH_NEVER: there is none */
+    kith_time joined_us;       /* when a member last became alive, or this daemon started */
+    int64_t joined_ms;         /* joined_us by the wall clock */
+    kith_time joining_from_us; /* start of the current burst of joins */
+    kith_time at_us;           /* when to recheck all services */
+    kith_time runs_us;         /* when to recheck jobs; KITH_NEVER if there are none */
     kith_time surge_until_us;  /* see control_surge() */
-    kith_time filled_us;       /* when the latest turn was, and: */
+    kith_time filled_us;       /* time of the turn that `filled` refers to */
     uint32_t filled;           /* slots that got a host in this turn */
-    uint32_t fruitless; /* of the service that is looked at, one after the other that found none */
-    bool spareless;     /* and it has no instance to spare */
+    uint32_t fruitless;        /* consecutive slots of the current service that found no host */
+    bool spareless;            /* the current service has no spare instance */
 };
 
-/* How much longer a live host has to report on an instance that was placed `age_us` ago; 0: the time is over. */
+/* How much longer a live host has to report on an instance that was placed `age_us` ago; 0 after the timeout. */
 kith_time vacancy_unheard_wait(const struct place *p, kith_time age_us, kith_time now_us);
 
 enum vacancy_kind {
-    VACANCY_NONE, /* it is filled, or to be waited for */
-    VACANCY_RUNS, /* an instance runs that the placement is to name */
-    VACANCY_SILENT, /* the named one answers no more, and is waited for all the same: the placement is to say so */
-    VACANCY_ANSWERS, /* the named one answers without its daemon, which the placement is to say */
-    VACANCY_FREE,    /* it needs a host */
+    VACANCY_NONE,    /* the slot is filled, or must wait */
+    VACANCY_RUNS,    /* record a running instance in the placement */
+    VACANCY_SILENT,  /* record that the instance has stopped responding, but keep waiting */
+    VACANCY_ANSWERS, /* record that the instance responds although its daemon is down */
+    VACANCY_FREE,    /* the slot needs a host */
 };
 
 struct vacancy {
     struct service *service;
     struct slot slot;
-    const struct placement *former; /* NULL: none */
+    const struct placement *former; /* NULL if never placed */
     enum vacancy_kind kind;
-    const struct instance
-        *runs; /* VACANCY_RUNS; VACANCY_FREE: one that can have the slot at once, NULL: not known */
+    /* VACANCY_RUNNING: the instance to record. VACANCY_FREE: an instance that can take over the slot immediately, or
+     * NULL. */
+    const struct instance *runs;
     const char *why;          /* static text */
-    struct bytes former_name; /* of the host that is left; empty: none */
+    struct bytes former_name; /* name of the host being left; may be empty */
 };
 
-/* service, slot and former are given. */
+/* Fills in *v. The caller sets `service`, `slot` and `previous`. */
 void vacancy_look(struct place *p, const struct catalog *c, struct turn *t, struct vacancy *v);
-/* This peer is about to replace what another decided for the slot, though the slot is filled. */
+/* Call before overriding another coordinator's decision for a filled slot, to increase the backoff. */
 void vacancy_contest(struct place *p, const struct vacancy *v);
 
-/* Somebody became alive, or this peer came to others: for PLACE_HOLD rows are still to come. */
+/* Call when a member becomes alive or this host rejoins. Defers decisions for PLACE_HOLD, while missing rows arrive. */
 void vacancy_joined(struct place *p, const struct turn *t);
 
 #endif

@@ -10,7 +10,8 @@
 
 #include <string.h>
 
-#define TRIAL_AGAIN (10 * KITH_SEC) /* a member does not know the table yet */
+/* While partitioned, or while a member lacks the version table. */
+#define TRIAL_AGAIN (10 * KITH_SEC)
 
 void canaries_deinit(struct canaries *all)
 {
@@ -26,7 +27,8 @@ static struct trial *find(const struct canaries *all, const struct service *s)
     return NULL;
 }
 
-/* Nobody has it. For good: that is how it stays, else it may just be placed elsewhere. */
+/* No instance is trying the version. Drops the timer if `final`; otherwise only marks it idle, since the slot may be
+ * moving. */
 static void rest(struct canaries *all, const struct service *s, bool for_good, kith_time now_us)
 {
     struct trial *trial = find(all, s);
@@ -37,7 +39,7 @@ static void rest(struct canaries *all, const struct service *s, bool for_good, k
         trial->gone_us = now_us;
 }
 
-/* The one of its present version, which somebody tries now. NULL: there are too many. */
+/* Finds or starts the timer of the service's current version. Returns NULL if the table is full. */
 static struct trial *need(struct canaries *all, const struct service *s, kith_time now_us)
 {
     struct trial *trial = find(all, s);
@@ -89,7 +91,7 @@ static void go_back(struct context *c, struct turn *t, const struct service *s,
     arena_deinit(&mem);
 }
 
-/* As many are well with it as were with the one before. */
+/* Whether as many slots are healthy with this version as with the previous one. */
 static bool is_good(const struct service *s, const struct progress *p)
 {
     uint32_t before = s->row.served - 1;
@@ -98,7 +100,7 @@ static bool is_good(const struct service *s, const struct progress *p)
            p->changed + p->lost >= (before < p->wanted ? before : p->wanted);
 }
 
-/* There is no such program or user, or it has exited and is not restarted: time does not fix that. */
+/* The program or user does not exist, or the instance has exited and will not restart. Waiting cannot help. */
 static bool is_impossible(const struct instance *i)
 {
     struct arena mem = {0};
@@ -108,7 +110,7 @@ static bool is_impossible(const struct instance *i)
     return ret;
 }
 
-/* Its predecessor may have been stopped for it, so a stack's service does not wait out the whole time. */
+/* In a stack the old instance may already be stopped, so a crash loop does not wait for the full rollback timeout. */
 static bool is_crash_looping(const struct service_spec *spec, struct trial *trial,
                              const struct instance *i)
 {
@@ -138,7 +140,8 @@ static kith_time rollback_at(const struct service_spec *spec, struct trial *tria
     return trial->since_us + rollback_us(spec);
 }
 
-/* It was applied by a peer that told how many were well, it is not decided about, and there is one before it. */
+/* Whether the version needs a verdict: it has none, it has a predecessor, and the applying host recorded the healthy
+ * count. */
 static bool is_on_trial(const struct turn *t, const struct service *s)
 {
     struct ulid before;
@@ -146,8 +149,8 @@ static bool is_on_trial(const struct turn *t, const struct service *s)
     return s->row.served && !s->decided && version_before(t->state, &s->id, &s->row.spec, &before);
 }
 
-/* Its process and check are those of one that is good, or that has none before it: there is nothing to try, and going
- * back would mend nothing. */
+/* Whether the process and checks equal those of a good version, or of the first one. A rollback would then fix
+ * nothing. */
 static bool is_known(const struct turn *t, const struct service *s)
 {
     struct ulid first = version_first_alike(t->state, &s->id, &s->row.spec, /* checks= */ true);
@@ -190,7 +193,7 @@ void version_check_settle(struct place *place, struct context *c, struct turn *t
     bool good = is_good(s, &p) || (on_trial && is_known(t, s));
     bool cut_off = !good && p.tries && is_cut_off(place, c, t, s);
 
-    if (cut_off) /* its time begins again after the partition */
+    if (cut_off) /* the timer restarts after the partition */
         *at_us = kith_time_min(*at_us, t->now_us + TRIAL_AGAIN);
     if (!good && p.tries && !cut_off)
         trial = need(all, s, t->now_us);
@@ -212,9 +215,10 @@ void version_check_settle(struct place *place, struct context *c, struct turn *t
         go_back(c, t, s, p.tries);
 }
 
-/* ---- what callers find ---- */
+/* ---- failures seen by the mesh ---- */
 
-/* Its process is, and there is another one to go back to. Else what is wrong now is not that it is new. */
+/* Whether the process changed within the rollback window, and an earlier version exists. Otherwise the update is not
+ * to blame. */
 static bool is_new(const struct turn *t, const struct service *s, const struct service_spec *spec)
 {
     struct ulid first = version_first_alike(t->state, &s->id, &s->row.spec, /* checks= */ false);
@@ -225,7 +229,8 @@ static bool is_new(const struct turn *t, const struct service *s, const struct s
            version_before(t->state, &s->id, &first, &before);
 }
 
-/* It has had no healthy instance for some of the time since then. One that has completed its work does not count. */
+/* Whether no healthy instance of the service has been running since `since_ms`. A service that has completed
+ * successfully is not down. */
 static bool was_down(const struct catalog *c, struct bytes name, int64_t since_ms)
 {
     const struct service *s = catalog_find(c, name);

@@ -30,38 +30,40 @@
 #include "core/wire/gen/client.h"
 #include "lib/base/time.h"
 
-#define VERSION_CHECK_ROLLBACK (5 * KITH_MIN) /* where a specification says nothing */
+#define VERSION_CHECK_ROLLBACK (5 * KITH_MIN) /* default of `rollback` */
 #define TRIAL_PAUSE                                                                                \
-    (10 * KITH_SEC) /* nobody has it for so long: when somebody has again, the time begins again */
+    (10 *                                                                                          \
+     KITH_SEC) /* If no instance tries the version for this long, its rollback timer restarts. */
 #define VERSION_CHECK_EXITS 7u /* about 10 s with the backoff of Compose services */
 #define CANARIES_MAX        1024u
 
-/* Ends the reason of an instance that waits for its restart. It is untrue of a version that is rolled back. */
+/* Starts the suffix of an instance's reason while it waits for a restart. A rollback strips the suffix, since no
+ * restart will follow. */
 #define VERSION_CHECK_RESTART_TEXT "; starts again in "
 
 struct context;
 struct place;
 
-/* A version that somebody has, and is not well with. */
+/* The rollback timer of a version that an instance runs without being healthy. */
 struct trial {
     struct ulid service, spec;
-    uint32_t changed;     /* slots that were well with it */
-    struct ulid instance; /* that tries it, */
-    uint32_t ends;        /* and how often that had exited when it was first seen */
+    uint32_t changed;     /* the most slots that have been healthy with this version */
+    struct ulid instance; /* the instance that is trying the version */
+    uint32_t ends;        /* its exit count when first seen */
     kith_time since_us;
-    kith_time gone_us; /* since when nobody has it; 0: somebody has */
+    kith_time gone_us; /* since when no instance tries the version; 0 while one does */
 };
 
-struct canaries { /* a zeroed one is valid and empty */
+struct canaries { /* zero-initialize for an empty set */
     struct trial *items;
     uint32_t count;
 };
 
 void canaries_deinit(struct canaries *all);
-/* For a service that is to run, at its coordinator. *at_us is lowered to when to come again. */
+/* Called by the coordinator of an active service. Lowers *at_us to the next deadline. */
 void version_check_settle(struct place *place, struct context *c, struct turn *t,
                           const struct service *s, kith_time *at_us);
-/* What the mesh of this host says; once a second. */
+/* Rolls back new versions that this host's mesh reports as bad. Called once a second. */
 void version_check_called(const struct place *place, struct context *c, struct turn *t,
                           const struct mesh_status *status);
 

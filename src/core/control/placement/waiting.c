@@ -19,7 +19,7 @@ static int by_turn(const void *a, const void *b)
     return ulid_compare(&x->service, &y->service);
 }
 
-/* False: it does not wait. */
+/* Returns false if the service has no waiting run. */
 static bool read_place(const struct catalog *c, const struct service *s, struct wait_place *ret)
 {
     struct slot slot = slot_ordinal(0);

@@ -7,14 +7,14 @@
  */
 #include "core/control/placement/choice.h"
 
-struct wait_place { /* where a run stands among them */
+struct wait_place { /* a run's sort key in the queue */
     struct ulid service;
     uint32_t priority;
-    int64_t next_ms; /* 0: it has no further time */
+    int64_t next_ms; /* next scheduled time; 0 if none */
     int64_t since_ms;
 };
 
-/* Gives away in `tally` what those before it would get. */
+/* Reserves in `tally` the capacity that the runs ahead of `own` would get. */
 void waiting_reserve(struct place *place, const struct context *c, const struct turn *t,
                      const struct wait_place *own, struct tally *tally);
 

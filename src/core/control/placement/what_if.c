@@ -10,11 +10,11 @@
 
 #include <stdlib.h>
 
-/* A service, and who would decide for it. */
+/* A service and its coordinator after the loss. */
 struct decision {
     struct ulid coordinator;
     struct service *service;
-    uint64_t rank; /* affinity_rank(); 0: it has no rule, and none is about it */
+    uint64_t rank; /* affinity_rank(); 0 if no affinity rule involves the service */
 };
 
 struct look {
@@ -24,7 +24,7 @@ struct look {
     const struct ulid *lost;
     uint32_t lost_n;
     struct tally tally;
-    uint32_t given; /* slots from which on the present coordinator has given hosts */
+    uint32_t given; /* index of the current coordinator's first entry in ret->slots */
     struct what_if *ret;
 };
 
@@ -37,7 +37,6 @@ static bool is_lost(const struct look *l, const struct ulid *node)
     return false;
 }
 
-/* Only those that would be left are chosen from. */
 static void leave_out_lost(struct look *l)
 {
     size_t kept = 0;
@@ -49,7 +48,7 @@ static void leave_out_lost(struct look *l)
     l->tally.count = kept;
 }
 
-/* Whether its volumes, which are all that binds it, would fail over automatically. */
+/* Whether the service is bound only by volumes, and those would fail over automatically. */
 static bool fails_over(const struct look *l, const struct service *s, struct ulid *ret_to)
 {
     const struct catalog *c = &l->context->catalog;
@@ -96,7 +95,7 @@ static enum what_if_end end_of(struct look *l, struct service *s, const struct p
     const struct tally_host *h =
         choice_best(l->place, l->context, l->turn, &v, &l->tally, &fitting);
 
-    if (!h) /* others would make room */
+    if (!h)
         h = preempt_best(l->place, l->context, l->turn, &v, &l->tally, &displaced);
     if (!h)
         return WHAT_IF_NONE;
@@ -104,7 +103,8 @@ static enum what_if_end end_of(struct look *l, struct service *s, const struct p
     return move_to(l, s, ret_to);
 }
 
-/* Between two runs a job has no host, but its data have. Zero: it is none, or has no data that count. */
+/* Returns the host with a job's persistent data, which matters even between runs. Zero for stateless jobs and other
+ * services. */
 static struct ulid job_holder(const struct catalog *c, const struct service *s,
                               const struct placement *p)
 {
@@ -128,7 +128,7 @@ static uint32_t count_slots(const struct look *l)
     return count;
 }
 
-/* The next coordinator does not know yet what this one gave. */
+/* Removes the current coordinator's placements from the tally, since the next coordinator would not know them yet. */
 static void take_back(struct look *l)
 {
     for (; l->given < l->ret->count; l->given++) {
@@ -157,7 +157,8 @@ static uint64_t rank_of(const struct catalog *c, const struct service *s)
                          service_wanted(c, s));
 }
 
-/* All that are to run, by who would decide for them; those that wait for each other last, in their turn. */
+/* Lists the active services, grouped by coordinator. Services with affinity rules wait for each other, so they come
+ * last, in rank order. */
 static struct decision *list_decisions(const struct look *l, uint32_t *ret_n, struct arena *mem)
 {
     const struct catalog *c = &l->context->catalog;
@@ -228,8 +229,7 @@ void what_if_lost(struct place *place, struct context *c, const struct turn *t,
                      .lost_n = lost_n,
                      .tally.mem = mem,
                      .ret = ret};
-    kith_time at_us =
-        place->at_us; /* nothing is decided here, so nothing is to be looked at again */
+    kith_time at_us = place->at_us; /* a simulation must not change the scheduler's deadline */
     uint32_t n;
 
     *ret = (struct what_if){.votes = quorum_of(&c->catalog)};

@@ -8,28 +8,28 @@
 #include "core/control/placement/choice.h"
 
 enum what_if_end {
-    WHAT_IF_MOVES, /* to another host */
-    WHAT_IF_WAITS, /* for its host, which has its data */
-    WHAT_IF_NONE,  /* no other host takes it */
-    WHAT_IF_VOTES, /* no majority would be left to let it start */
-    WHAT_IF_ENDS,  /* it ran there because every host has one */
+    WHAT_IF_MOVES, /* moves to another host */
+    WHAT_IF_WAITS, /* waits for the host that has its data or owns it */
+    WHAT_IF_NONE,  /* no other host can run it */
+    WHAT_IF_VOTES, /* cannot start without a majority of voters */
+    WHAT_IF_ENDS,  /* a per-host slot, which disappears with its host */
 };
 
 struct what_if_slot {
     const struct service *service;
     struct slot slot;
-    struct ulid from, to; /* `to`: WHAT_IF_MOVES */
+    struct ulid from, to; /* `to` is valid for WHAT_IF_MOVES */
     enum what_if_end end;
 };
 
 struct what_if {
-    struct what_if_slot *slots; /* in `mem`, by service */
+    struct what_if_slot *slots; /* allocated in `mem`, grouped by service */
     uint32_t count;
-    uint32_t ends[WHAT_IF_ENDS + 1]; /* how many end so */
-    struct quorum votes;             /* that would be left */
+    uint32_t ends[WHAT_IF_ENDS + 1]; /* number of slots per outcome */
+    struct quorum votes;             /* the quorum after the loss */
 };
 
-/* If all of `lost` were gone for good, at once. */
+/* Simulates the simultaneous and permanent loss of the `lost` hosts. */
 void what_if_lost(struct place *place, struct context *c, const struct turn *t,
                   const struct ulid *lost, uint32_t lost_n, struct what_if *ret, struct arena *mem);
 

@@ -15,9 +15,9 @@ struct trying {
     struct context *context;
     const struct turn *turn;
     const struct service_spec *spec;
-    struct service as; /* what the service would be: a copy, or new, that nobody else sees */
+    struct service as; /* a private copy of the service as it would be after the apply */
     struct tally tally;
-    bool has_rules; /* some service has, or would have */
+    bool has_rules; /* an existing or applied service has affinity rules */
     struct arena mem;
     what_if_say *say;
     void *arg;
@@ -31,7 +31,7 @@ static void tell(struct trying *w, const struct slot *slot, enum what_if_place p
     w->say(w->arg, w->spec->name, slot, place, host, why);
 }
 
-/* It has a host, and goes on there, with what it will claim. */
+/* If the slot would keep its current host, reports that and returns true. */
 static bool stays(struct trying *w, const struct slot *slot)
 {
     const struct placement *p = catalog_placement(&w->as, slot);
@@ -134,7 +134,7 @@ void what_if_applied(struct place *place, struct context *c, const struct turn *
                      const struct service_spec *specs, uint32_t n, what_if_say *say, void *arg)
 {
     struct trying w = {.place = place, .context = c, .turn = t, .say = say, .arg = arg};
-    kith_time at_us = place->at_us; /* nothing is decided here */
+    kith_time at_us = place->at_us; /* a simulation must not change the scheduler's deadline */
 
     w.has_rules = affinity_is_used(&c->catalog);
     for (uint32_t k = 0; k < n; k++)

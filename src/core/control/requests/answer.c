@@ -70,7 +70,7 @@ static uint32_t count_registered(const struct endpoint_set *ep, const struct con
     return count;
 }
 
-/* The cluster that runs it while this one stands by; empty: it is this one's. */
+/* Returns the cluster that runs the service while this cluster is its standby, or an empty name. */
 static struct bytes runs_in(const struct turn *t, const struct service *s, struct arena *mem)
 {
     struct realm of;
@@ -123,7 +123,7 @@ static void fill_service(const struct endpoint_set *ep, const struct place *plac
     list_aliases(c, s, info, mem);
 }
 
-/* The names in order lead to the services in effect, aliases are shown with those. */
+/* Walks the names in order. Each resolves to the service in effect, whose entry also lists its aliases. */
 void answer_services(struct endpoint_set *ep, struct place *place, const struct mesh_told *mesh,
                      struct context *c, struct turn *t, const struct incoming *in)
 {
@@ -255,7 +255,7 @@ void answer_instances(struct context *c, struct turn *t, const struct incoming *
 
 /* -- endpoints -- */
 
-/* What its host reported of it last; zero when nothing is known. */
+/* Adds the latency that the instance's host last reported, if any. */
 static void add_load(const struct turn *t, const struct instance *i, struct endpoint_info *ret)
 {
     struct load_value v;
@@ -333,7 +333,7 @@ static void add_registration(const struct endpoint_set *ep, const struct registr
         items[ret->endpoints_n++] = one;
 }
 
-/* What Kith started and is healthy, then what was registered. */
+/* Lists healthy instances first, then externally registered endpoints. */
 static void list_endpoints(const struct endpoint_set *ep, const struct context *c,
                            const struct turn *t, struct bytes name, struct endpoints *ret,
                            struct arena *mem)
@@ -350,7 +350,7 @@ static void list_endpoints(const struct endpoint_set *ep, const struct context *
         add_registration(ep, r, ret, mem);
 }
 
-/* Another cluster helps out while the service's own hosts are busy. */
+/* Appends the endpoints of a remote cluster that takes overflow while the service's own hosts are busy. */
 static void add_beside(const struct endpoint_set *ep, const struct context *c, const struct turn *t,
                        struct bytes name, struct endpoints *ret, struct arena *mem)
 {

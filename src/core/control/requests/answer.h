@@ -1,9 +1,9 @@
 #ifndef KITH_CONTROL_ANSWER_H
 #define KITH_CONTROL_ANSWER_H
 /*
- * Read-only requests, answered from this host's memory: services, instances, endpoints, the graph and events. Lists are
- * ordered by name, slot or time, so that two responses can be compared. If a response would not fit into a frame, the
- * request is refused with a hint on how to narrow it.
+ * Handles read-only requests from this host's memory: services, instances, endpoints and events. Lists are ordered by
+ * name, slot or time, so that two responses can be compared. If a response would not fit into a frame, the request is
+ * refused with a hint on how to narrow it.
  */
 #include "core/control/common/context.h"
 

@@ -15,7 +15,7 @@ static const struct {
     {"latency_p99", FIGURE_UNIT_MS},
 };
 
-#define P95 3 /* of these */
+#define P95 3 /* index of latency_p95 */
 
 static void drop(struct app_metrics *a, uint32_t i)
 {
@@ -29,9 +29,10 @@ void app_metrics_deinit(struct app_metrics *a)
         drop(a, 0);
 }
 
-/* ---- whose they are ---- */
+/* ---- identifying the application ---- */
 
-/* The slot of this host's instance that is meant; false: there are several, or none of this id. */
+/* Prints the slot of the local instance that sent the report. Returns false if several instances match, or none has
+ * the given id. */
 static bool find_slot(const struct locals *locals, const struct catalog *c,
                       const struct give_figures *g, struct buf *ret)
 {
@@ -52,7 +53,7 @@ static bool find_slot(const struct locals *locals, const struct catalog *c,
     }
     if (found)
         slot_print(ret, &found->slot);
-    else if (!by_id) /* one that Kith did not start */
+    else if (!by_id) /* an application that Kith did not start */
         buf_str(ret, "app");
     return found || !by_id;
 }
@@ -71,7 +72,7 @@ static struct app_metric *take(struct app_metrics *a, struct bytes of, kith_time
     return &a->items[i];
 }
 
-/* ---- what they say ---- */
+/* ---- reports ---- */
 
 static void note(struct app_metric *f, const struct give_figures *g, kith_time now_us)
 {
@@ -89,7 +90,7 @@ static void note(struct app_metric *f, const struct give_figures *g, kith_time n
     f->values[4] = g->p99_us ? g->p99_us : none;
 }
 
-/* A part of a series' name. */
+/* Whether `text` is valid as a component of a series name. */
 static bool is_part(struct bytes text)
 {
     for (size_t i = 0; i < text.len; i++) {

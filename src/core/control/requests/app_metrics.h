@@ -12,19 +12,20 @@
 #include "core/wire/wire_metric.h"
 
 #define APP_METRICS_MAX  64u
-#define APP_METRICS_EACH 5u              /* series of each */
-#define APP_METRICS_LATE (10 * KITH_SEC) /* beyond the time that it took the last time */
+#define APP_METRICS_EACH 5u /* series per application */
+/* A report is stale this long after the next one was due, judging by the last interval. */
+#define APP_METRICS_LATE (10 * KITH_SEC)
 #define APP_METRICS_FIRST                                                                          \
-    (10 * KITH_SEC) /* taken for that time, of one that speaks for the first time */
-#define APP_METRICS_GONE (10 * KITH_MIN) /* then its series end */
+    (10 * KITH_SEC) /* the interval assumed for an application's first report */
+#define APP_METRICS_GONE (10 * KITH_MIN) /* an application overdue by this much is dropped */
 
 struct app_metric {
-    struct bytes of; /* the series' names begin so; on the heap */
+    struct bytes of; /* prefix of the series names; owned */
     kith_time at_us, apart_us;
     uint64_t values[APP_METRICS_EACH];
 };
 
-struct app_metrics { /* a zeroed one is valid and empty */
+struct app_metrics { /* zero-initialize for an empty set */
     struct app_metric items[APP_METRICS_MAX];
     uint32_t count;
 };
@@ -33,10 +34,11 @@ void app_metrics_deinit(struct app_metrics *a);
 
 void app_metrics_receive(struct app_metrics *a, const struct context *c,
                          const struct locals *locals, struct turn *t, const struct incoming *in);
-/* Into `ret`, which has room for all; names in mem. Returns how many. */
+/* Writes the current values to `ret`, which must hold APP_METRICS_MAX * APP_METRICS_SERIES entries, and drops
+ * expired applications. Allocates names in `mem`. Returns the count. */
 uint32_t app_metrics_tell(struct app_metrics *a, kith_time now_us, struct metric_value *ret,
                           struct arena *mem);
-/* Of the instance whose series begin so: in 95 of 100 requests it was no slower. METRIC_UNKNOWN: it does not say. */
+/* The p95 latency in microseconds of the instance with this series prefix; METRIC_UNKNOWN if it is missing or stale. */
 uint64_t app_metrics_p95(const struct app_metrics *a, struct bytes of, kith_time now_us);
 
 #endif

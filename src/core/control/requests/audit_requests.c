@@ -7,7 +7,6 @@
 #include "core/wire/frame.h"
 #include "core/wire/text.h"
 
-/* One request. */
 struct inquiry {
     struct reads *reads;
     struct context *context;
@@ -28,7 +27,7 @@ static void get_settings(const struct inquiry *q)
     buf_deinit(&out);
 }
 
-/* NULL: they can be. */
+/* Returns an error message, or NULL if the settings are valid. */
 static const char *why_not(const struct context *c, const struct audit_settings *wanted)
 {
     struct wire_error err;
@@ -95,7 +94,7 @@ static void put_settings(const struct inquiry *q, const struct put_audit_setting
 
 /* ---- lines and heads ---- */
 
-/* NULL: there is none, and whoever asked was told so. */
+/* An empty name means this host. If there is no such host, fails the request and returns NULL. */
 static const struct member *find_host(struct inquiry *q, struct bytes name)
 {
     const struct members *all = q->context->catalog.members;
@@ -109,7 +108,7 @@ static const struct member *find_host(struct inquiry *q, struct bytes name)
     return m;
 }
 
-/* False: it is handed on, or refused. */
+/* Returns false if the request has been forwarded or failed instead. */
 static bool is_for_this_host(struct inquiry *q, struct bytes name, enum wire_kind kind)
 {
     if (q->wait.forwarded || !name.len)
@@ -165,7 +164,7 @@ static void get_heads(struct inquiry *q, const struct get_audit_heads *request, 
     buf_deinit(&out);
 }
 
-/* The door writes its line, and holds this answer until that is on disk. */
+/* Only acknowledges. The authorizer writes the audit line, and holds this response until the line is on disk. */
 static void take_bus_change(const struct inquiry *q)
 {
     struct buf out = {0};

@@ -1,8 +1,8 @@
 #ifndef KITH_CONTROL_AUDIT_REQUESTS_H
 #define KITH_CONTROL_AUDIT_REQUESTS_H
 /*
- * The requests about the audit log (audit/audit.h). Lines and heads are requested from the host that has them: see
- * reads.h.
+ * Handles requests about the audit log (audit/audit.h). Requests for log lines and signed chain heads are forwarded to
+ * the host that stores them; see reads.h.
  */
 #include "core/control/requests/reads.h"
 

@@ -17,7 +17,7 @@ void backups_deinit(struct backups *b)
         drop(b, 0);
 }
 
-/* It begins when all that was answered until now, and what this step writes, is stored. */
+/* The backup starts once all acknowledged writes, and those of this step, are on disk. */
 static void begin(struct backups *backups, struct turn *t, const struct incoming *in,
                   struct bytes path)
 {

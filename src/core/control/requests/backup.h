@@ -1,9 +1,9 @@
 #ifndef KITH_CONTROL_BACKUP_H
 #define KITH_CONTROL_BACKUP_H
 /*
- * `backup`: writes the currently stored registry to one file, while writes continue. The daemon creates the file
- * (daemon/writer.h), and requests wait here for it. They are accepted only on the daemon's own socket, since the path
- * is on this host. At most BACKUPS_MAX requests wait.
+ * Handles `backup`, which writes the stored cluster state to one file while writes continue. The daemon creates the
+ * file (daemon/writer.h), and up to BACKUPS_MAX requests wait here for it. They are accepted only on the daemon's local
+ * socket, since the path refers to this host.
  */
 #include "core/state/turn.h"
 
@@ -11,10 +11,10 @@
 
 struct backup_wait {
     uint64_t number, route, correlation;
-    struct bytes path; /* on the heap */
+    struct bytes path; /* owned */
 };
 
-struct backups { /* a zeroed one is valid and empty */
+struct backups { /* zero-initialize for an empty set */
     struct backup_wait waits[BACKUPS_MAX];
     uint32_t count;
     uint64_t last;

@@ -11,7 +11,7 @@
 #include "core/wire/text.h"
 #include "lib/base/name_syntax.h"
 
-/* In the number of a task, beside that of its read. */
+/* A task's number is its read_wait number ORed with one of these flags. */
 #define LISTS_SNAPSHOTS (UINT64_C(1) << 62)
 #define READS_SECRETS   (UINT64_C(1) << 61)
 
@@ -41,7 +41,8 @@ static bool has_no_backups(struct asking *a, const struct service *s)
                   BYTES_ARG(s->row.name));
 }
 
-/* A service that is gone has its repository next to that of `s`, or of the service that `s` is a drill of. */
+/* Locates the repository of `from`, by default that of `s`. For a removed service it uses the backup settings of `s`
+ * or, if `s` is a restore drill, of the drill's original service. */
 static bool find_source(struct asking *a, const struct service *s, struct bytes from,
                         struct backup_source *ret)
 {
@@ -105,7 +106,7 @@ static bool put_request(struct asking *a, const struct service *s, const struct 
     return r == 0 || REFUSE(a, NOT_READY, "this host cannot write now: check its clock");
 }
 
-/* A client asks again after NOT_READY, which covers the moment in which a service starts on a new host. */
+/* Clients retry after NOT_READY, which covers the moment in which a service starts on a new host. */
 static bool has_no_data(struct asking *a, const struct service *s, struct bytes slot,
                         uint32_t slots_n)
 {
@@ -125,7 +126,7 @@ static bool has_no_data(struct asking *a, const struct service *s, struct bytes 
                   BYTES_ARG(s->row.name));
 }
 
-/* All slots get the request, or none. */
+/* Checks all selected slots before it writes a request row for any of them. */
 static bool ask_hosts(struct asking *a, const struct service *s, struct bytes slot,
                       struct backup_request_row request)
 {
@@ -170,7 +171,7 @@ static bool start(struct asking *a, const struct start_backup *r)
            ask_hosts(a, s, r->slot, (struct backup_request_row){.id = r->id, .force = r->force});
 }
 
-/* A copy for another stack must not replace what the original uses. */
+/* Restoring into a copy of a service must not overwrite a volume that the original uses. */
 static bool shares_no_volume(struct asking *a, const struct service *s, struct bytes from)
 {
     const struct service *owner = from.len ? catalog_named(&a->c->catalog, from) : NULL;
@@ -222,7 +223,7 @@ static bool read_repository(struct asking *a, enum backup_task task,
     return !wrong || REFUSE(a, REJECTED, "cannot open the repository: %s", wrong);
 }
 
-/* A directory may exist only on the host that writes to it. */
+/* Prefers the host that has the data, since a repository in a local directory may exist only there. */
 static bool list_snapshots(struct asking *a, const struct get_snapshots *r)
 {
     const struct backup_scope *scopes;
@@ -279,7 +280,7 @@ void backup_request_receive(struct reads *r, struct context *c, struct turn *t,
     arena_deinit(&a.mem);
 }
 
-/* ---- answers ---- */
+/* ---- responses ---- */
 
 static bool set_secret(const struct context *c, struct turn *t, const struct backup_secret *secret,
                        struct arena *mem)

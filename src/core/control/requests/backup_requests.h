@@ -12,7 +12,7 @@
 /* `kind` is that of the message, which may be inside a `forward`. */
 void backup_request_receive(struct reads *r, struct context *c, struct turn *t,
                             const struct incoming *in, uint32_t kind);
-/* False: it answers something else. */
+/* Returns false if the event does not belong to a pending repository read. */
 bool backup_request_answered(struct reads *r, struct context *c, struct turn *t,
                              const struct event_data_moved *e);
 

@@ -17,7 +17,7 @@
 
 struct finding {
     struct blame_entry entry;
-    uint64_t stamp; /* of its row: it orders what happened in one millisecond */
+    uint64_t stamp; /* the row's HLC timestamp; orders entries within one millisecond */
 };
 
 struct inquiry {
@@ -31,7 +31,7 @@ struct inquiry {
 
 static void add(struct inquiry *q, const struct blame_entry *entry, uint64_t stamp)
 {
-    if (!(q->count & (q->count - 1))) /* room doubles */
+    if (!(q->count & (q->count - 1))) /* double the capacity at each power of two */
         q->found = mem_grow(q->found, q->count ? 2 * q->count : 1, sizeof(*q->found));
     q->found[q->count++] = (struct finding){*entry, stamp};
 }
@@ -70,13 +70,13 @@ static void say_alteration(struct buf *out, const struct alteration *a)
         buf_printf(out, "another %s", aspect_name(a->aspect));
 }
 
-/* What it did to this service. Empty: nothing. */
+/* Describes what the command did to this service. Empty if it did nothing. */
 static struct bytes what_of(struct inquiry *q, const struct command_row *command,
                             const struct command_info *info)
 {
     struct buf text = {0};
 
-    /* An apply says the same of each of its services, and no more than that they changed. */
+    /* An apply of several services has only one generic summary, so list this service's alterations instead. */
     bool plain =
         command->kind == COMMAND_KIND_APPLY && command->altered_n && command->services_n > 1;
 
@@ -91,7 +91,7 @@ static struct bytes what_of(struct inquiry *q, const struct command_row *command
             (command->altered_n || !bytes_starts(why, bytes_str("unchanged"))))
             buf_append(&text, why.data, why.len);
     }
-    if (!info->history_n) /* its peer was forgotten, and its history with it */
+    if (!info->history_n) /* the history was deleted when its host was forgotten */
         buf_str(&text, command_kind_name(command->kind));
     return keep(q, &text);
 }
@@ -129,7 +129,7 @@ static void add_commands(struct inquiry *q)
     arena_deinit(&scratch);
 }
 
-/* ---- what was no command ---- */
+/* ---- rollbacks and placements ---- */
 
 static void add_rollbacks(struct inquiry *q)
 {
@@ -169,13 +169,14 @@ static void add_move(struct inquiry *q, const struct placement *p,
         buf_printf(&text, " moves to " BYTES_FMT,
                    BYTES_ARG(node_called(&q->context->catalog, &move->node)));
     buf_printf(&text, ": " BYTES_FMT, BYTES_ARG(move->why));
+    /* Sorts after its cause, in insertion order. */
     add(q,
         &(struct blame_entry){.at_ms = move->at_ms,
                               .by = bytes_str("placement"),
                               .kind = bytes_str("placement"),
                               .what = keep(q, &text),
                               .cause = move->cause},
-        /* stamp= */ UINT64_MAX - (UINT32_MAX - q->count)); /* after its cause, and in this order */
+        /* stamp= */ UINT64_MAX - (UINT32_MAX - q->count));
 }
 
 static void add_placements(struct inquiry *q, const struct service *s)
@@ -196,7 +197,7 @@ static void add_placements(struct inquiry *q, const struct service *s)
     }
 }
 
-/* ---- the answer ---- */
+/* ---- the response ---- */
 
 static void add_chain(struct inquiry *q, struct blame_entry *entry)
 {
@@ -245,7 +246,7 @@ static void answer(struct inquiry *q, struct turn *t, const struct incoming *in,
     buf_deinit(&out);
 }
 
-/* The service that had this name when it was last removed. */
+/* Finds the most recently removed service of this name. */
 static bool find_removed(const struct state *state, struct bytes name, struct ulid *ret)
 {
     struct arena scratch = {0};

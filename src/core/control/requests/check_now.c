@@ -10,18 +10,18 @@
 #include <stdarg.h>
 
 struct check_target {
-    uint64_t number;     /* of the check (health.h), or of what was handed on; 0: it has ended */
-    kith_time until_us;  /* of what was handed on */
-    enum fail_code code; /* goes with its result's problem */
+    uint64_t number;     /* local check number (health.h) or correlation id; 0 once finished */
+    kith_time until_us;  /* deadline of a forwarded check */
+    enum fail_code code; /* error code for the result's `problem` */
 };
 
 struct check_ask {
-    uint64_t route, correlation; /* who asked */
-    bool forwarded;              /* another peer did, for its client */
+    uint64_t route, correlation; /* identify the requester */
+    bool forwarded;              /* the requester is another host, acting for its client */
     uint32_t count, left;
     struct check_target *targets;
-    struct check_result *results; /* one for each */
-    struct arena mem;             /* both, and all texts */
+    struct check_result *results; /* parallel to `targets` */
+    struct arena mem;             /* owns both arrays and all strings */
 };
 
 void check_asks_deinit(struct check_asks *a)
@@ -31,9 +31,9 @@ void check_asks_deinit(struct check_asks *a)
     mem_free(a->items);
 }
 
-/* ---- answers ---- */
+/* ---- responses ---- */
 
-/* Once what the checks changed is on disk. */
+/* The response is held until the checks' state changes are on disk. */
 static void reply(struct turn *t, const struct check_ask *a, enum wire_kind kind,
                   struct bytes payload)
 {
@@ -70,7 +70,7 @@ static void refuse(struct turn *t, const struct check_ask *a, enum fail_code cod
     arena_deinit(&mem);
 }
 
-/* Where there is no result at all the first reason stands for all. */
+/* If no check could run, the whole request fails with the first problem. */
 static void answer(struct turn *t, const struct check_ask *a)
 {
     struct check_results answer = {.results = a->results, .results_n = a->count};
@@ -107,7 +107,7 @@ static void problem(struct check_ask *a, uint32_t k, enum fail_code code, const 
     ended(a, k);
 }
 
-/* Answers those that have all, in the order in which they asked, and forgets them. */
+/* Responds to the completed requests in arrival order, and frees them. */
 static void answer_ended(struct check_asks *asks, struct turn *t)
 {
     uint32_t kept = 0;
@@ -123,7 +123,7 @@ static void answer_ended(struct check_asks *asks, struct turn *t)
     asks->count = kept;
 }
 
-/* ---- what is asked for ---- */
+/* ---- starting checks ---- */
 
 static void check_here(struct locals *locals, struct context *c, struct turn *t,
                        struct check_ask *a, uint32_t k)
@@ -144,7 +144,7 @@ static void check_here(struct locals *locals, struct context *c, struct turn *t,
         a->targets[k].number = checking_now(c, t, i, &result->shared);
 }
 
-/* How long its host may take: its check, the loss of that, and the way there and back. */
+/* The check's timeout, plus the time to detect a lost result, plus the round trip. */
 static kith_time patience(struct context *c, const struct instance *i)
 {
     const struct service_spec *spec = service_spec(&c->catalog, i->service);
@@ -210,7 +210,7 @@ static void begin(struct locals *locals, struct check_asks *check_asks, struct c
         hand_on(check_asks, c, t, in, a, k, i);
 }
 
-/* ---- who is meant ---- */
+/* ---- resolving the targets ---- */
 
 static uint32_t count_placed(const struct context *c, const struct service *s)
 {
@@ -222,7 +222,7 @@ static uint32_t count_placed(const struct context *c, const struct service *s)
     return count;
 }
 
-/* Of a name that is none of Kith's own. */
+/* Fails a request whose name matches no service or instance that Kith runs. */
 static void refuse_unknown(const struct endpoint_set *ep, const struct context *c, struct turn *t,
                            const struct check_ask *a, struct bytes what)
 {
@@ -239,7 +239,7 @@ static void refuse_unknown(const struct endpoint_set *ep, const struct context *
     arena_deinit(&mem);
 }
 
-/* How many checks it is; 0: none, which has been answered. */
+/* Returns the number of instances to check, or 0 after failing the request. */
 static uint32_t targets_of(const struct endpoint_set *ep, const struct check_asks *check_asks,
                            const struct context *c, struct turn *t, const struct check_ask *a,
                            struct bytes what)
@@ -287,7 +287,7 @@ static void ask(struct locals *locals, struct check_asks *asks, struct context *
             begin(locals, asks, c, t, in, a, i);
     }
     answer_ended(asks, t);
-    c->dirty = true; /* there is a deadline more */
+    c->dirty = true; /* recompute the deadline */
 }
 
 void check_now_ask(struct control *c, struct turn *t, const struct incoming *in, bool forwarded)
@@ -307,7 +307,7 @@ void check_now_ask(struct control *c, struct turn *t, const struct incoming *in,
     arena_deinit(&mem);
 }
 
-/* ---- what comes ---- */
+/* ---- results ---- */
 
 void check_now_checked(struct locals *locals, struct check_asks *check_asks, struct turn *t,
                        const struct event_checked *e)
@@ -332,7 +332,6 @@ void check_now_checked(struct locals *locals, struct check_asks *check_asks, str
     answer_ended(check_asks, t);
 }
 
-/* What its host says of it. */
 static void take(struct check_ask *a, uint32_t k, const struct forwarded *answer)
 {
     struct check_result *result = &a->results[k];
@@ -385,7 +384,7 @@ bool check_now_forwarded(struct check_asks *check_asks, struct turn *t, const st
     return true;
 }
 
-/* ---- what does not come ---- */
+/* ---- timeouts ---- */
 
 static void settle_here(const struct locals *locals, struct check_ask *a, uint32_t k)
 {

@@ -13,10 +13,11 @@
  */
 #include "core/state/turn.h"
 
-#define CHECK_ASKS_MAX    64u  /* requests under way; each is for up to CHECK_TARGETS_MAX checks */
-#define CHECK_TARGETS_MAX 256u /* of check_results in proto/client.toml */
+#define CHECK_ASKS_MAX 64u /* requests in flight */
+/* Checks per request; the limit of check_results in proto/client.toml. */
+#define CHECK_TARGETS_MAX 256u
 #define CHECK_NOW_WAY     (2 * KITH_SEC)
-/* Numbers of what is handed on; those of forwarding.h are above, those of logs.h below. */
+/* Base of the correlation ids of forwarded checks. forwarding.h uses higher ids, and reads.h lower ones. */
 #define CHECK_NOW_FIRST (UINT64_C(1) << 61)
 
 struct context;
@@ -24,7 +25,7 @@ struct control;
 struct locals;
 struct check_ask;
 
-struct check_asks {          /* a zeroed one is valid and empty */
+struct check_asks {          /* zero-initialize for an empty set */
     struct check_ask *items; /* owned */
     uint32_t count;
     uint64_t last;
@@ -32,14 +33,14 @@ struct check_asks {          /* a zeroed one is valid and empty */
 
 void check_asks_deinit(struct check_asks *a);
 
-/* check_now of somebody who may. `forwarded`: as a part of forward. */
+/* Handles an authorized check_now. `forwarded` is set if it arrived inside a `forward` message. */
 void check_now_ask(struct control *c, struct turn *t, const struct incoming *in, bool forwarded);
-/* A check here has ended; after the instance knows of it. */
+/* Call when a local check has finished, after its result has been applied to the instance. */
 void check_now_checked(struct locals *locals, struct check_asks *check_asks, struct turn *t,
                        const struct event_checked *e);
-/* Message forwarded. False: it is none of these. */
+/* Handles a `forwarded` response. Returns false if the correlation id is below this module's range. */
 bool check_now_forwarded(struct check_asks *check_asks, struct turn *t, const struct incoming *in);
-/* Gives up what will not come any more; returns when to come again. */
+/* Fails the checks that can no longer finish. Returns the next deadline. */
 kith_time check_now_settle(struct locals *locals, struct check_asks *check_asks, struct context *c,
                            struct turn *t);
 

@@ -10,12 +10,12 @@
 
 #include <string.h>
 
-#define INSTANCE_SERIES 4 /* values of each instance that are known here */
+#define INSTANCE_SERIES 4 /* series that this file adds per instance */
 #define SERVICE_SERIES  3
-#define SIZED_MAX       64u     /* patterns of what is sized by its use */
-#define ALL_OF_IT       100000u /* percent */
+#define SIZED_MAX       64u     /* series patterns for vertical autoscaling */
+#define ALL_OF_IT       100000u /* in thousandths of a percent */
 
-/* ---- what is known here ---- */
+/* ---- collection ---- */
 
 struct telling {
     const struct context *c;
@@ -47,7 +47,7 @@ static struct bytes name_of(struct telling *w, const struct local *i, const stru
     return bytes_str(name);
 }
 
-/* Whether it is as fast as its service promises: as the application says, else by its checks. */
+/* Records whether the instance meets its latency SLO, by the application's p95 or else by the mean check latency. */
 static void tell_in_time(struct telling *w, const struct service *s, struct bytes name,
                          uint64_t checks_us)
 {
@@ -92,7 +92,7 @@ static void tell_instance(struct telling *w, struct local *i, const struct servi
          since->checks ? since->took_us / since->checks : none, FIGURE_UNIT_MS,
          /* adds_up= */ false);
     tell_in_time(w, s, name, since->checks ? since->took_us / since->checks : none);
-    bool starting = !i->run_ms && (!i->lasted || since->ready_pid != i->pid); /* not of jobs */
+    bool starting = !i->run_ms && (!i->lasted || since->ready_pid != i->pid); /* never for jobs */
 
     w->processes[w->processes_n++] =
         (struct metric_process){.of = name, .pid = i->pid, .instance = i->id, .starting = starting};
@@ -155,7 +155,7 @@ static void tell_services(struct telling *w, bool here, uint32_t *left)
     }
 }
 
-/* Of services that run here and whose instances get more or less by their use: cpu and memory. */
+/* Returns the CPU and memory series patterns of the local services with vertical autoscaling. */
 static const struct bytes *sized_here(struct telling *w, uint32_t *ret_n)
 {
     struct bytes *ret = w->c->catalog.scaled
@@ -231,9 +231,9 @@ void control_metrics_measure(struct control_metrics *f, struct mesh_told *mesh, 
     arena_deinit(&w.mem);
 }
 
-/* ---- who asks for what is kept ---- */
+/* ---- history requests ---- */
 
-/* The next part of a series' name; what is behind it stays in *rest. */
+/* Removes the first component of a series name from *rest, and returns it. */
 static struct bytes next_part(struct bytes *rest)
 {
     const uint8_t *slash = rest->len ? memchr(rest->data, '/', rest->len) : NULL;
@@ -258,8 +258,8 @@ static bool is_slot(const struct instance *i, struct bytes name)
     return is;
 }
 
-/* Of instance/SERVICE/SLOT/...: where that slot runs; of a queue or stream: where a server does. NULL: it is about
- * something else, or runs nowhere. */
+/* Returns the host that records a series: the slot's host for instance/SERVICE/SLOT/..., or a bus server's host for
+ * a queue or stream. NULL for other series, or if nothing runs. */
 static const struct ulid *host_of(const struct context *c, struct bytes series)
 {
     if (bus_series_is(series))
@@ -278,7 +278,7 @@ static const struct ulid *host_of(const struct context *c, struct bytes series)
     return NULL;
 }
 
-/* False: no member has this name. */
+/* Returns false if the request names an unknown host. */
 static bool choose_node(const struct context *c, const struct get_history *request,
                         struct ulid *ret)
 {

@@ -10,24 +10,25 @@
 #include "core/control/requests/mesh_report.h"
 #include "core/control/requests/reads.h"
 
-/* Services that run here come first, then others up to so many: each takes two series of the file's 500. */
+/* Limits the services in the history, since each uses at least two of the file's 500 series. Services that run on
+ * this host have priority. */
 #define CONTROL_METRICS_SERVICES_MAX 100u
 
-struct control_metrics {    /* a zeroed one is valid */
+struct control_metrics {    /* valid when zeroed */
     bool kept;              /* this host keeps a history */
-    uint64_t commands_told; /* to it */
+    uint64_t commands_told; /* the command count at the previous sample */
     struct app_metrics apps;
 };
 
 struct alerts;
 struct scaling;
 
-/* What is of this host alone is judged by alert rules, too. */
+/* Emits EFFECT_METRICS. The host-local metrics also feed the alert rules and autoscaling. */
 void control_metrics_measure(struct control_metrics *f, struct mesh_told *mesh, struct context *c,
                              const struct locals *locals, struct alerts *alerts,
                              struct scaling *scaling, struct turn *t);
 
-/* get_history of somebody who may. `forwarded`: as a part of forward. */
+/* Handles an authorized get_history. `forwarded` is set if it arrived inside a `forward` message. */
 void control_metrics_get(const struct control_metrics *f, struct reads *r, struct context *c,
                          struct turn *t, const struct incoming *in, bool forwarded);
 void control_metrics_read(struct reads *r, struct turn *t, const struct event_history_read *e);

@@ -50,7 +50,7 @@ static struct data_list list(const struct context *c, const struct turn *t, stru
     struct data_list ret = {0};
     struct row row = {0};
 
-    for (int pass = 0; pass < 2; pass++) { /* how many, then which */
+    for (int pass = 0; pass < 2; pass++) { /* count, then fill */
         if (pass)
             items = arena_array(mem, ret.data_n, sizeof(*items));
         ret.data_n = 0;

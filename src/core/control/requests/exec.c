@@ -15,7 +15,7 @@ static void ask_here(struct reads *r, struct context *c, struct turn *t, struct 
                                                       .node = c->self}});
 }
 
-/* `what` is kithd or kithd/HOST. As reads_is_here(); w->instance stays zero. */
+/* Like reads_route_instance(), for `what` of the form kithd or kithd/HOST. w->instance stays zero. */
 static bool daemon_is_here(struct reads *r, struct context *c, struct turn *t,
                            const struct incoming *in, struct read_wait *w, struct bytes what)
 {
@@ -34,7 +34,8 @@ static bool daemon_is_here(struct reads *r, struct context *c, struct turn *t,
     return false;
 }
 
-/* As reads_is_here(), for a request that continues a session. w->instance stays zero: nothing is started. */
+/* Like reads_route_instance(), for a request that continues a session. w->instance stays zero, since nothing is
+ * started. */
 static bool session_is_here(struct reads *r, struct context *c, struct turn *t,
                             const struct incoming *in, struct read_wait *w,
                             const struct exec *request)

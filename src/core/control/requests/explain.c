@@ -26,11 +26,9 @@
 #include "core/wire/image_reference.h"
 #include "core/wire/text.h"
 
-#define HEALED_MOST 24 /* lines */
+#define HEALED_MOST 24
 
 /* ---- images ---- */
-
-/* What `kith why` says about the image of a service, once a host has pulled it. */
 
 /* Whether `path` is the directory `at` or lies below it. */
 static bool covers(struct bytes at, struct bytes path)
@@ -51,7 +49,8 @@ static bool is_mounted(const struct container_spec *container, struct bytes path
     return found;
 }
 
-/* Warns of each VOLUME of the image that no mount covers. A Compose file gets a volume for each, so it has none. */
+/* Warns of each VOLUME of the image that no mount covers, once a host has pulled the image. Compose services get
+ * such volumes automatically. */
 static void why_image(struct lines *l, const struct context *c, const struct turn *t,
                       const struct service *s)
 {
@@ -91,7 +90,7 @@ static const struct placement *bad_slot(const struct context *c, const struct se
     return NULL;
 }
 
-/* Its slot waits for a host that is not there. */
+/* Explains a slot that is bound to a host that is down. Returns false for any other slot. */
 static bool explain_data(struct buf *text, const struct place *place, const struct context *c,
                          const struct service *s, const struct placement *p)
 {
@@ -142,7 +141,7 @@ static bool explain_data(struct buf *text, const struct place *place, const stru
     return true;
 }
 
-/* Its host does not live, and until something else is known the slot stays with it. */
+/* Explains a slot whose host is not alive, and which has not been reassigned yet. */
 static void explain_host(struct buf *text, const struct context *c, const struct placement *p)
 {
     const struct member *host = members_get(c->catalog.members, &p->row.node);
@@ -171,7 +170,7 @@ static void explain_nowhere(struct buf *text, const struct catalog *c, const str
     room_explain(text, c, s, tally);
 }
 
-/* No slot of a job is wanted between two runs, so nothing else would tell that none can begin. */
+/* A job wants no slot between runs, so nothing else would reveal that no host can run it. */
 static struct bytes explain_job(const struct catalog *c, const struct service *s,
                                 struct tally *tally)
 {
@@ -278,7 +277,7 @@ static void why_placement(struct lines *l, const struct context *c, const struct
     buf_deinit(&slot);
 }
 
-/* Its row says that it runs, but only its host could have written anything else. */
+/* The row shows the instance as running, but its host, the only writer of that row, is unreachable. */
 static bool is_unconfirmed(const struct catalog *c, const struct instance *i)
 {
     return instance_state_runs((enum instance_state)i->state) && !node_lives(c, instance_node(i)) &&
@@ -367,7 +366,8 @@ static void why_needs(struct lines *l, const struct context *c, const struct ser
     }
 }
 
-/* It may come later, so a file that names it is taken: a misspelt one would lock out whom it meant. */
+/* Warns of unknown names in mesh.allow. Apply accepts them, since the service may be created later, but a typo would
+ * lock out the intended caller. */
 static void why_allowed(struct lines *l, const struct context *c, const struct service *s)
 {
     const struct service_spec *spec = service_spec(&c->catalog, s);
@@ -401,7 +401,7 @@ static void why_count(struct lines *l, struct context *c, struct turn *t, const 
     }
 }
 
-/* Where it runs against a rule about another service. */
+/* Adds a line if the placement violates an affinity rule. */
 static void why_objected(struct lines *l, const struct catalog *c, const struct service *s,
                          const struct placement *p, struct tally *tally)
 {
@@ -420,7 +420,7 @@ static void why_objected(struct lines *l, const struct catalog *c, const struct 
     buf_deinit(&why);
 }
 
-/* An update keeps an instance on its host without a look at the room there. */
+/* An update keeps an instance on its host without checking the capacity there. */
 static void why_overcommitted(struct lines *l, const struct catalog *c, const struct service *s,
                               struct tally *tally)
 {
@@ -477,7 +477,8 @@ static void why_service(struct lines *l, const struct place *place, struct conte
     {
         const struct instance *i = catalog_placed(&c->catalog, p);
 
-        if (ulid_is_zero(&p->row.node) && (s->job || withdrawn++)) /* a job: between two runs */
+        /* A job's slot is empty between runs. */
+        if (ulid_is_zero(&p->row.node) && (s->job || withdrawn++))
             continue;
         why_placement(l, c, p);
         why_objected(l, &c->catalog, s, p, &tally);
@@ -490,7 +491,7 @@ static void why_service(struct lines *l, const struct place *place, struct conte
     arena_deinit(&mem);
 }
 
-/* What was said to the command that set its count. */
+/* Reads the verdict on the command that last set the service's count. */
 static bool count_verdict(const struct state *state, const struct service *s, struct arena *mem,
                           struct command_event_row *ret)
 {
@@ -502,7 +503,8 @@ static bool count_verdict(const struct state *state, const struct service *s, st
            draft_verdict(state, &count.command, mem, ret);
 }
 
-/* What its count follows, the last decision with what it was made by, and the last change, whoever made it. */
+/* Shows the autoscaling policy, the last decision with its inputs, and the last change of the count, manual or
+ * automatic. */
 static void why_scaled(struct lines *l, const struct scaling *scaling, const struct context *c,
                        const struct turn *t, const struct service *s)
 {
@@ -536,7 +538,7 @@ static void why_scaled(struct lines *l, const struct scaling *scaling, const str
     buf_deinit(&text);
 }
 
-/* What was done about it by itself. */
+/* Shows the actions of auto-remediation. */
 static void why_healed(struct lines *l, const struct turn *t, const struct service *s)
 {
     struct bytes lines[HEALED_MOST];

@@ -1,8 +1,8 @@
 #ifndef KITH_CONTROL_EXPLAIN_H
 #define KITH_CONTROL_EXPLAIN_H
 /*
- * Explains the current state from this host's own rows: the reasons that decisions have recorded, as sentences, with
- * the outermost fact first.
+ * Implements `kith why`: explains the state of a service or instance from the reasons recorded in this host's rows,
+ * from the general to the specific.
  */
 #include "core/control/common/context.h"
 #include "core/control/placement/rank.h"
@@ -11,10 +11,12 @@ struct control;
 struct place;
 
 void explain_why(struct control *control, struct turn *t, const struct incoming *in);
-/* Why a service is not at its count; empty when it is. In the arena of `tally`, which several of these share. */
+/* Explains why a service is below its desired count; empty if it is not. The text is allocated in the arena of
+ * `tally`, which can be reused across calls. */
 struct bytes explain_problem(const struct place *place, const struct context *c,
                              const struct service *s, struct tally *tally);
-/* Of one that is at its count: where it runs against place.with or not_with. In the tally's memory; empty: nowhere. */
+/* Describes the first placement that violates place.with or place.not_with; empty if none does. Allocates in the
+ * tally's arena. */
 struct bytes explain_broken_rule(const struct catalog *c, const struct service *s,
                                  struct tally *tally);
 

@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-/* How many of its instances run; *ret: the first of them. */
+/* Also stores the first running instance in *ret. */
 static uint32_t count_running(const struct context *c, const struct service *s,
                               const struct instance **ret)
 {
@@ -42,7 +42,7 @@ static const struct instance *only_one_of(const struct context *c, const struct 
     return found;
 }
 
-/* Crockford's base32 in either case: what differs by case only is the same. */
+/* Case-insensitive, as Crockford's base32 is. `text` is in upper case. */
 static bool same_start(const char *text, struct bytes prefix)
 {
     for (size_t k = 0; k < prefix.len; k++) {
@@ -65,7 +65,7 @@ static size_t find_slash(struct bytes what)
     return at;
 }
 
-/* SERVICE/SLOT, as people are shown it. */
+/* Resolves SERVICE/SLOT. */
 static const struct instance *find_of_slot(const struct context *c, struct bytes what)
 {
     size_t at = find_slash(what);
@@ -139,7 +139,7 @@ const struct instance *find_instance_for_exec(const struct context *c, struct by
     return found;
 }
 
-/* An instance that was last reported as running by a host that is not alive now. NULL: none. */
+/* Returns an instance that was last reported as running by a host that is no longer alive, or NULL. */
 static const struct instance *find_unreachable(const struct context *c, const struct service *s)
 {
     struct instance *i;

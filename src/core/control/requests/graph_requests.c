@@ -11,10 +11,10 @@
 
 #include <stdlib.h>
 
-/* ---- what it is ---- */
+/* ---- the current graph ---- */
 
 struct layered {
-    struct ulid id; /* first: the key */
+    struct ulid id; /* must be first, for compare_ids() */
     uint32_t layer;
 };
 
@@ -23,7 +23,7 @@ static int by_id(const void *a, const void *b)
     return ulid_compare(a, b);
 }
 
-/* All graph_node_count() of them, by id. */
+/* Returns the layers of all graph_node_count() nodes, sorted by id. */
 static const struct layered *list_layers(const struct graph *g, struct arena *mem)
 {
     struct graph_layers layers = graph_layers(g, mem);
@@ -119,7 +119,7 @@ static void answer_graph(struct context *c, struct turn *t, const struct incomin
     arena_deinit(&mem);
 }
 
-/* ---- how it changed ---- */
+/* ---- history ---- */
 
 static void count_change(struct graph_version *v, const struct edge_change *e, struct arena *mem)
 {
@@ -137,7 +137,7 @@ static void count_change(struct graph_version *v, const struct edge_change *e, s
         names[v->services_n++] = e->from;
 }
 
-/* The newest is the first of them. */
+/* Sets the edge count of each version. versions[0] is the newest. */
 static void count_edges(const struct edge_history *h, struct graph_version *versions, uint32_t n)
 {
     int64_t edges = 0;
@@ -176,7 +176,8 @@ static void answer_versions(struct context *c, struct turn *t, const struct inco
     edge_history_deinit(&h);
 }
 
-/* By its number or its command; an empty text leaves *ret as it is. False: there is none. */
+/* Resolves a version number or command id. An empty string leaves *ret unchanged. Returns false if there is no such
+ * version. */
 static bool find_version(const struct edge_history *h, struct bytes text, uint32_t *ret)
 {
     struct ulid command;
@@ -247,7 +248,7 @@ static void answer_diff(struct context *c, struct turn *t, const struct incoming
     edge_history_deinit(&h);
 }
 
-/* ---- what a loss would do ---- */
+/* ---- impact analysis ---- */
 
 static void answer_impact(struct place *place, struct context *c, struct turn *t,
                           const struct incoming *in)

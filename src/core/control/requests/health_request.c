@@ -29,7 +29,7 @@ static void add_item(struct report *r, enum health_subject kind, struct bytes na
     r->items[r->says.items_n++] = score_item(&score, kind, name);
 }
 
-/* SERVICE/SLOT, by which it can be asked for. */
+/* Returns SERVICE/SLOT, which a follow-up request can use. */
 static struct bytes name_of(const struct instance *i, struct arena *mem)
 {
     struct slot slot = instance_slot(i);
@@ -44,7 +44,7 @@ static struct bytes name_of(const struct instance *i, struct arena *mem)
     return name;
 }
 
-/* Those of a list that count; of one host only, unless that is NULL. */
+/* Adds the instances that score_includes() selects. If `node` is not NULL, adds only those on that host. */
 static void add_instances(struct report *r, const struct sorted_list *all, const struct ulid *node)
 {
     const struct instance *i;
@@ -109,7 +109,7 @@ static void add_uptime(struct report *r, const struct local *here)
     r->says.uptime_n = n;
 }
 
-/* `here` is NULL where its host cannot be asked: then all is told that the rows say. */
+/* `local` is NULL if the instance's host cannot be queried. The report then uses only the replicated rows. */
 static void of_instance(struct report *r, const struct instance *i, const struct local *here)
 {
     begin(r, HEALTH_SUBJECT_INSTANCE, name_of(i, r->by.mem), 0);
@@ -158,10 +158,10 @@ static bool can_be_asked(const struct context *c, const struct ulid *node)
            m->row->feature >= FEATURE_HEALTH;
 }
 
-/* With the instance's host: no file is read for it, and `kith` is to hear why before it gives up. */
+/* Shorter than READS_TIMEOUT: no file is read, and `kith` should get the error before its own timeout. */
 #define PATIENCE (4 * KITH_SEC)
 
-/* False: it was handed on, or refused. */
+/* Returns false if the request has been forwarded or failed instead. */
 static bool look_for_instance(struct control *c, struct turn *t, const struct incoming *in,
                               struct read_wait *w, struct bytes what, struct report *r)
 {

@@ -8,7 +8,7 @@
 
 struct control;
 
-/* `forwarded`: as a part of forward. */
+/* `forwarded` is set if the request arrived inside a `forward` message. */
 void health_request_answer(struct control *c, struct turn *t, const struct incoming *in,
                            bool forwarded);
 

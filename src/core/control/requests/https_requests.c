@@ -24,7 +24,7 @@ struct call {
     struct arena mem;
 };
 
-/* ---- questions ---- */
+/* ---- queries ---- */
 
 static void list(struct call *x)
 {
@@ -113,7 +113,7 @@ static int store_settings(struct call *x)
     return r;
 }
 
-/* How many bytes at its start are letters, digits or `signs`. */
+/* Returns the length of the prefix that consists of letters, digits and characters in `extra`. */
 static size_t span(struct bytes text, const char *signs)
 {
     size_t n = 0;
@@ -132,7 +132,7 @@ static struct bytes after(struct bytes text, size_t n)
     return bytes_of(text.data + n, text.len - n);
 }
 
-/* lego uses the address and the host of the URL as names of directories. */
+/* Validation is strict because lego uses the e-mail address and the URL's host as directory names. */
 static bool is_email(struct bytes text)
 {
     size_t at = span(text, ".+-_");

@@ -1,6 +1,7 @@
 #ifndef KITH_CONTROL_HTTPS_REQUESTS_H
 #define KITH_CONTROL_HTTPS_REQUESTS_H
-/* The requests of `kith certs`, and certificates in `kith why`. No answer has a key. */
+/* Handles the requests of `kith certs`, and describes certificates in `kith why`. No response contains a private
+ * key. */
 #include "core/control/requests/lines.h"
 
 void https_answer(struct context *c, struct turn *t, const struct incoming *in);

@@ -75,7 +75,7 @@ static bool is_host_name(const struct members *members, struct bytes name)
     return false;
 }
 
-/* NULL: it is valid. A misspelled name would close the ports everywhere, so the host has to exist. */
+/* Returns an error message, or NULL. A named host must exist, because a typo would close the ports everywhere. */
 static const char *check_selector(const struct context *c, struct bytes text, bool alone,
                                   struct arena *mem)
 {
@@ -92,7 +92,7 @@ static const char *check_selector(const struct context *c, struct bytes text, bo
                         BYTES_ARG(text));
 }
 
-/* Applies the request to *s. NULL, or why it is refused. */
+/* Applies the request to *s. Returns an error message, or NULL. */
 static const char *change(struct ingress_settings *s, const struct put_ingress *r,
                           const struct context *c, const struct ingress_settings *now,
                           struct arena *mem)

@@ -6,7 +6,7 @@
 void ingress_answer_get(const struct context *c, struct turn *t, const struct incoming *in);
 void ingress_answer_put(struct context *c, struct turn *t, const struct incoming *in);
 
-/* Nothing for a service without an ingress name, or NULL. */
+/* Adds nothing if `spec` is NULL or has no ingress name. */
 void ingress_explain(struct lines *l, const struct context *c, const struct state *state,
                      const struct service_spec *spec);
 

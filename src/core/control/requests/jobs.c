@@ -35,7 +35,7 @@ static void add_run(const struct context *c, const struct instance *i, struct ar
                 !node_restarts(&c->catalog, node);
 }
 
-/* It was on a host that did not get it. */
+/* False for an instance that was placed on a host but never started there, unless it is still pending. */
 static bool is_run(const struct instance *i)
 {
     struct arena mem = {0};
@@ -55,7 +55,7 @@ static int newest_first(const void *a, const void *b)
     return -ulid_compare(&x->node, &y->node);
 }
 
-/* Of one job, the newest first; one without a run stands for a job that has none. */
+/* Lists a job's runs, newest first. A job without runs yields one entry with a zero id. */
 static uint32_t list_runs(struct context *c, struct turn *t, const struct service *s,
                           struct arena *mem, struct job_info **ret)
 {
@@ -103,7 +103,7 @@ struct job_metrics jobs_metrics(struct context *c, struct turn *t, const struct 
     return ret;
 }
 
-/* ---- in words ---- */
+/* ---- kith why ---- */
 
 static const char *clock_text(int64_t ms, struct arena *mem)
 {
@@ -132,7 +132,7 @@ static void explain_run(struct lines *l, const struct job_info *run, struct aren
                   BYTES_ARG(run->node_name), BYTES_ARG(run->reason));
 }
 
-/* Why it has no next time, which one of cron has unless its zone is not known. */
+/* Explains why no run is scheduled. For a cron job, the cause is an unknown time zone. */
 static void explain_no_time(struct lines *l, struct context *c, struct turn *t,
                             const struct job_info *job)
 {
@@ -205,7 +205,7 @@ static struct job_list list_all(struct context *c, struct turn *t, struct arena 
     return ret;
 }
 
-/* NULL: it is none, which the client was told. */
+/* If `name` is not a job, fails the request and returns NULL. */
 static struct service *find(struct context *c, struct turn *t, const struct incoming *in,
                             struct bytes name)
 {

@@ -13,11 +13,11 @@ struct place;
 struct service;
 
 void jobs_answer(struct context *c, struct turn *t, const struct incoming *in);
-/* How its last run went, and when the next one is due, as lines of `why`. */
+/* Adds the result of the last run and the time of the next one to the output of `kith why`. */
 void jobs_explain(struct lines *l, struct context *c, struct turn *t, const struct service *s);
 void jobs_run(struct place *place, struct context *c, struct turn *t, const struct incoming *in);
 
-/* Without its stack. */
+/* Leaves the result's `stack` empty. */
 struct job_metrics jobs_metrics(struct context *c, struct turn *t, const struct service *s);
 
 #endif

@@ -1,9 +1,10 @@
 #ifndef KITH_CONTROL_LINES_H
 #define KITH_CONTROL_LINES_H
-/* A response to message why: human-readable lines, with the outermost fact first. Lines that do not fit are omitted. */
+/* Builds a `why` response: human-readable lines, from the general to the specific. Lines beyond the limit are
+ * dropped. The struct owns the text. */
 #include "core/control/common/context.h"
 
-struct lines { /* a zeroed one is valid and empty */
+struct lines { /* zero-initialize for an empty list */
     struct bytes items[WHY_LINES_MAX_ITEMS];
     uint32_t count;
     struct arena mem;
@@ -11,12 +12,12 @@ struct lines { /* a zeroed one is valid and empty */
 
 void lines_deinit(struct lines *l);
 void lines_add(struct lines *l, const char *format, ...) __attribute__((format(printf, 2, 3)));
-/* It is sent to who asked. */
+/* Sends the lines as the response to `in`. */
 void lines_answer(const struct lines *l, struct turn *t, const struct incoming *in);
 
-/* A slot as people write it, in the lines' memory. */
+/* Formats a slot, in l->mem. */
 const char *lines_slot(struct lines *l, const struct slot *slot);
-/* The member that a question names. NULL: there is none, and the question has been answered so. */
+/* Finds the member that a request names. If there is none, fails the request and returns NULL. */
 const struct member *lines_member(const struct context *c, struct turn *t,
                                   const struct incoming *in, struct bytes name);
 

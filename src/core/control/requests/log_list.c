@@ -12,7 +12,7 @@
 
 struct surveyed_host {
     struct ulid node;
-    uint64_t number; /* of the request to it; 0: none was sent */
+    uint64_t number; /* correlation id of the query; 0 until sent */
     bool done;
 };
 
@@ -21,12 +21,12 @@ struct log_survey {
     struct read_wait client;
     enum principal_kind principal;
     struct arena mem;
-    struct bytes payload; /* of the request */
+    struct bytes payload; /* the encoded request */
     struct bytes service, slot;
     struct ulid instance;
     struct surveyed_host *hosts;
     uint32_t hosts_n, asked, done;
-    struct buf logs; /* struct log_info */
+    struct buf logs; /* array of struct log_info */
     struct pair missing[LOG_LIST_MISSING_MAX_ITEMS];
     uint32_t missing_hosts, omitted;
 };
@@ -97,7 +97,7 @@ static void add_own_log(struct log_survey *s, const struct context *c, struct lo
     const struct instance *i = catalog_instance(&c->catalog, &c->self, &log.instance);
     struct buf slot = {0};
 
-    if (i && !log.slot.len) { /* an earlier release has written it */
+    if (i && !log.slot.len) { /* logs written by an earlier release lack the slot */
         struct slot of_row = instance_slot(i);
 
         slot_print(&slot, &of_row);
@@ -121,7 +121,7 @@ bool log_list_read(struct log_lists *l, struct context *c, const struct event_lo
     return s != NULL;
 }
 
-/* An earlier release refuses the request, for one reason or another. */
+/* Earlier releases refuse the request with various error codes. */
 static const char *refusal_reason(const struct forwarded *response, struct arena *mem)
 {
     struct failed failed;
@@ -194,7 +194,7 @@ static void respond_with_list(struct log_survey *s, const struct context *c, str
     buf_deinit(&out);
 }
 
-/* ---- questions ---- */
+/* ---- queries ---- */
 
 static void ask_host(struct log_survey *s, struct surveyed_host *h, const struct context *c,
                      struct turn *t)
@@ -284,8 +284,8 @@ kith_time log_list_settle(struct log_lists *l, struct reads *r, const struct con
             continue;
         }
         for (; s->asked < s->hosts_n && s->asked - s->done < LOG_LIST_WINDOW; s->asked++) {
-            s->hosts[s->asked].number =
-                ++r->last; /* `forwarded` is matched against the reads too */
+            /* Shares the id space of `reads`, which also receive `forwarded` responses. */
+            s->hosts[s->asked].number = ++r->last;
             ask_host(s, &s->hosts[s->asked], c, t);
         }
         at_us = kith_time_min(at_us, s->client.until_us);

@@ -1,9 +1,9 @@
 #ifndef KITH_CONTROL_REQUESTS_LOG_LIST_H
 #define KITH_CONTROL_REQUESTS_LOG_LIST_H
 /*
- * Finds the stored output of a service on all hosts. The cluster state lists only recent instances, so the host that a
- * client asks passes the question to every live host, LOG_LIST_WINDOW at a time. The response names each host that did
- * not report.
+ * Finds the stored output of a service on all hosts. The cluster state lists only recent instances, so the host that
+ * receives the request queries every live host, LOG_LIST_WINDOW at a time. The response names the hosts that did not
+ * report.
  */
 #include "core/control/requests/reads.h"
 
@@ -11,26 +11,27 @@
 #define LOG_LIST_WAITS   32
 #define LOG_LIST_TIMEOUT (3 * KITH_SEC)
 
-struct log_lists { /* a zeroed one is valid */
+struct log_lists { /* valid when zeroed */
     struct log_survey *first;
     uint32_t count;
 };
 
 void log_lists_deinit(struct log_lists *l);
 
-/* Splits list_logs.of. *ret_instance is zero unless it is the id of an instance; then the result is empty. */
+/* Parses list_logs.of. For SERVICE or SERVICE/SLOT, returns the service's name and zeroes *ret_instance. For an
+ * instance id, stores it in *ret_instance and returns an empty name. */
 struct bytes log_list_service(const struct context *c, struct bytes of, struct bytes *ret_slot,
                               struct ulid *ret_instance);
 
-/* A list_logs that is authorized. A forwarded one is answered for this host only. */
+/* Handles an authorized list_logs. A forwarded request covers only this host. */
 void log_list_ask(struct log_lists *l, struct reads *r, struct context *c, struct turn *t,
                   const struct incoming *in, bool forwarded);
 
-/* False: the event or the message is for something else. */
+/* Both return false if the event or message belongs to no pending search. */
 bool log_list_read(struct log_lists *l, struct context *c, const struct event_log_read *e);
 bool log_list_forwarded(struct log_lists *l, struct context *c, const struct incoming *in);
 
-/* Asks further hosts, and responds. Returns its deadline. */
+/* Queries further hosts, and responds to finished or expired searches. Returns the next deadline. */
 kith_time log_list_settle(struct log_lists *l, struct reads *r, const struct context *c,
                           struct turn *t);
 

@@ -40,7 +40,7 @@ static void read_here(struct reads *r, struct context *c, struct turn *t, struct
         effects_add(t->out, &(struct effect){.kind = EFFECT_READ_LOG, .read_log = read});
 }
 
-/* As reads_is_here(), for a request that names the host. */
+/* Like reads_route_instance(), for a request that names the host. */
 static bool is_named_host(struct reads *r, struct context *c, struct turn *t,
                           const struct incoming *in, struct read_wait *w,
                           const struct get_logs *request)
@@ -73,7 +73,7 @@ void logs_get(struct reads *r, struct context *c, struct turn *t, const struct i
     arena_deinit(&mem);
 }
 
-/* It waits for its start, or is just being started: it has printed nothing yet. */
+/* A pending or starting instance may have no log yet, which is not an error. */
 static bool is_to_start(const struct context *c, const struct ulid *id)
 {
     const struct instance *i = catalog_instance(&c->catalog, &c->self, id);

@@ -10,15 +10,14 @@ struct catalog;
 #define LOGS_TAIL     16384u
 #define LOGS_READ_MAX 262144u
 
-/* get_logs of somebody who may. `forwarded`: as a part of forward. */
+/* Handles an authorized get_logs. `forwarded` is set if it arrived inside a `forward` message. */
 void logs_get(struct reads *r, struct context *c, struct turn *t, const struct incoming *in,
               bool forwarded);
 void logs_read(struct reads *r, struct context *c, struct turn *t, const struct event_log_read *e);
 
-/* The present name of a service; `name` itself if there is none, because output outlives its service. */
+/* Returns the current name of a service, or `name` itself if the service no longer exists, since logs outlive it. */
 struct bytes logs_service_name(const struct catalog *c, struct bytes name);
-/* The service whose readers may read an output that this host stores. A renamed service takes its output along. Empty:
- * it is unknown. */
+/* Returns the name of the service whose permissions govern a log on this host, following renames. Empty if unknown. */
 struct bytes logs_owner(const struct context *c, const struct ulid *instance,
                         const struct ulid *service_id, struct bytes stored_name);
 

@@ -28,7 +28,7 @@ static const struct mesh_info *find(const struct mesh_status *in, struct bytes s
     return NULL;
 }
 
-/* Where it begins to fall back, or no longer does. */
+/* Journals each service whose fallback became active or inactive. */
 static void note_fallbacks(const struct mesh_status *old, const struct mesh_status *now,
                            const struct turn *t)
 {
@@ -79,8 +79,8 @@ void mesh_told_take(struct mesh_told *m, struct bytes status, const struct turn 
     struct wire_error err;
 
     if (t->now_us - m->said_us > MESH_TOLD_LATELY)
-        m->lately.at_us =
-            t->now_us - MESH_TOLD_LATELY; /* the first call after it is told of at once */
+        /* Report the first request after a pause immediately. */
+        m->lately.at_us = t->now_us - MESH_TOLD_LATELY;
     m->said_us = t->now_us;
     m->mem = (struct arena){0};
     if (mesh_status_decode(&m->status, arena_bytes(&m->mem, status), &m->mem, &err))
@@ -208,9 +208,9 @@ void mesh_told_explain(struct lines *l, const struct mesh_told *m, const struct 
     }
 }
 
-/* ---- for the history ---- */
+/* ---- metrics ---- */
 
-/* What there was of it then; NULL: there is no room for another one. */
+/* Finds or adds the service's baseline. Returns NULL if the table is full. */
 static struct mesh_count *count_of(struct mesh_counts *c, struct bytes service)
 {
     uint32_t i = 0;
@@ -228,7 +228,7 @@ static struct mesh_count *count_of(struct mesh_counts *c, struct bytes service)
 static uint32_t tell_service(const struct mesh_info *s, struct mesh_count *c, uint64_t apart_us,
                              struct metric_value *ret, struct arena *mem)
 {
-    if (s->requests < c->requests) /* another thread counts from 0 */
+    if (s->requests < c->requests) /* a new mesh thread counts from 0 */
         c->requests = c->errors = 0;
     uint64_t requests = s->requests - c->requests, errors = s->errors - c->errors;
     const struct {
@@ -254,7 +254,7 @@ static uint32_t tell_service(const struct mesh_info *s, struct mesh_count *c, ui
     return MESH_TOLD_EACH;
 }
 
-/* With latencies that are known already where the mesh has none for the last seconds. */
+/* Returns a copy of `s` that uses the last known latencies if the current window has none. */
 static struct mesh_info with_latency(const struct mesh_info *s, struct mesh_count *c)
 {
     struct mesh_info ret = *s;

@@ -1,61 +1,65 @@
 #ifndef KITH_CONTROL_MESH_TOLD_H
 #define KITH_CONTROL_MESH_TOLD_H
 /*
- * The latest report of this host's mesh thread about each service. It is used for local requests about the service, and
- * for the history.
+ * Keeps a copy of the latest status from this host's mesh thread. It serves local requests about services, and yields
+ * the request metrics for the history.
  */
 #include "core/control/catalog/catalog.h"
 #include "core/control/common/context.h"
 #include "core/control/host/mesh_trust.h"
 #include "core/wire/wire_metric.h"
 
-#define MESH_TOLD_SERVICES 20u /* whose figures go into the history, */
-#define MESH_TOLD_EACH     5u  /* so many series of each */
+#define MESH_TOLD_SERVICES 20u /* maximum number of services with metrics */
+#define MESH_TOLD_EACH     5u  /* series per service */
 #define MESH_TOLD_LATELY   (1500 * KITH_MS)
 
 struct mesh_count {
-    struct bytes service; /* on the heap */
+    struct bytes service; /* owned */
     uint64_t requests, errors;
-    uint32_t p50_us, p95_us; /* the last that were known: the mesh says them every MESH_WINDOW_MS */
+    uint32_t p50_us, p95_us; /* last known values; the mesh reports them every MESH_WINDOW_MS */
 };
 
-struct mesh_counts { /* as they were then: rates count from there */
+struct mesh_counts { /* counters at `at_us`, the baseline for rates */
     struct mesh_count items[MESH_TOLD_SERVICES];
     uint32_t n;
     kith_time at_us;
 };
 
-struct mesh_told { /* a zeroed one is valid: nothing was said */
+struct mesh_told { /* valid when zeroed */
     struct mesh_status status;
     bool heard;
     struct arena mem;
-    struct mesh_counts history, lately; /* when the history was told last; some seconds ago */
+    /* Baselines of mesh_report_metrics() and mesh_report_recent(). */
+    struct mesh_counts history, lately;
     kith_time said_us;
 };
 
 struct lines;
 
 void mesh_told_deinit(struct mesh_told *m);
-/* struct mesh_status, encoded. It comes once a second while something changes: after a pause all of it is new. Where a
- * fallback begins or ends to answer is an event. */
+/* Stores an encoded struct mesh_status. Reports arrive once a second while something changes, so after a pause all
+ * changes count as recent. Journals the start and end of fallbacks, and the start of load shedding. */
 void mesh_told_take(struct mesh_told *m, struct bytes status, const struct turn *t);
 
-/* Whether services are reached through it. */
+/* Whether services are reachable through this host's mesh. */
 enum mesh_trust_works mesh_told_works(const struct mesh_told *m);
 
-/* About a service: what was said, or why nobody reaches it here. NULL: it has no `mesh:`. In mem. */
+/* Returns a service's mesh status, or the reason why it is unreachable on this host; NULL if it has no `mesh:`.
+ * Allocates in `mem`, and borrows from `m` and `spec`. */
 const struct mesh_info *mesh_told_of(const struct mesh_told *m, const struct context *c,
                                      const struct service_spec *spec, struct arena *mem);
 
-/* For `kith why`: what is not as it is to be. */
+/* Adds mesh problems and canary status to `kith why`. */
 void mesh_told_explain(struct lines *l, const struct mesh_told *m, const struct context *c,
                        const struct state *state, const struct service_spec *spec);
 
-/* Into `ret`, which has room for all: service/NAME/requests, errors, latency_p50, p95 and p99, of the first services
- * that were asked for something here; names in mem. Returns how many. */
+/* Writes service/NAME/requests, errors, latency_p50, p95 and p99 since the last call, for the first
+ * MESH_REPORT_SERVICES services that received requests here. `ret` must hold MESH_REPORT_SERIES entries for each.
+ * Allocates names in `mem`. Returns the count. */
 uint32_t mesh_told_metrics(struct mesh_told *m, kith_time now_us, struct metric_value *ret,
                            struct arena *mem);
-/* The same of the last MESH_TOLD_LATELY or a little more; once each, and 0 in between. Latencies are the last known. */
+/* Like mesh_report_metrics(), with its own baseline and the last known latencies. Returns 0 until MESH_REPORT_RECENT
+ * has passed since the previous sample. */
 uint32_t mesh_told_lately(struct mesh_told *m, kith_time now_us, struct metric_value *ret,
                           struct arena *mem);
 

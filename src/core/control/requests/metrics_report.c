@@ -15,7 +15,7 @@
 #include <string.h>
 
 #define REPORT_BYTES_MAX (FRAME_MAX_BYTES - 4096u)
-#define PER_THOUSAND     1000u /* the history's unit of counts */
+#define PER_THOUSAND     1000u /* the history stores counts in thousandths */
 
 struct reporting {
     struct control *control;
@@ -103,7 +103,7 @@ static void list_cluster(struct reporting *r)
     r->report.volumes = volumes;
 }
 
-/* queue/NAME/METRIC or stream/NAME/METRIC. The bus's user writes these names, so they are checked. */
+/* Parses queue/NAME/METRIC or stream/NAME/METRIC. The names are written by the bus's user, so they are validated. */
 static bool read_queue(struct queue_metrics *ret, const struct metric_value *v)
 {
     const uint8_t *first =
@@ -144,7 +144,7 @@ static struct instance_metrics describe_instance(struct reporting *r, const stru
                                                  const struct service *s)
 {
     bool runs = i->phase == PHASE_UP || i->phase == PHASE_ENDING;
-    /* The slot of a service on every host is the host's id, which the target's own labels already say. */
+    /* A per-host slot is the host's id, which the scrape target's labels already identify. */
     const char *slot = i->slot.len == SLOT_ORDINAL_LEN
                            ? arena_printf(&r->mem, "%u", (unsigned)slot_number(&i->slot))
                            : "host";
@@ -245,7 +245,7 @@ void metrics_report_take_usage(struct control *c, const struct event_measure *e)
 
 /* ---- the report ---- */
 
-/* Each list keeps its first 1/`part` of the most that it may have. */
+/* Truncates each list to its maximum length divided by `divisor`. */
 static void shorten_lists(struct metrics_report *r, uint32_t part)
 {
     const struct {

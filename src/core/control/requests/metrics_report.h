@@ -12,13 +12,13 @@
 struct control;
 struct event_measure;
 
-/* Message get_metrics_report. */
+/* Handles get_metrics_report. */
 void metrics_report_answer(struct control *c, struct turn *t, const struct incoming *in);
 
-/* EFFECT_PUSH_METRICS. One live host adds the values of the cluster, so that a receiver gets each only once. */
+/* Emits EFFECT_PUSH_METRICS. Only one live host adds the cluster-wide values, so that a receiver gets each once. */
 void metrics_report_push(struct control *c, struct turn *t);
 
-/* Adds what the daemon has measured to the counters of the instances. */
+/* Adds the CPU and memory usage that the daemon measured to the local instances. */
 void metrics_report_take_usage(struct control *c, const struct event_measure *e);
 
 #endif

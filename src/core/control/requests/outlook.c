@@ -35,7 +35,7 @@ static void say_slot(struct lines *l, const struct context *c, const struct what
                   BYTES_ARG(name), number, BYTES_ARG(from));
         break;
     case WHAT_IF_ENDS:
-        break; /* as everywhere: nobody misses it there */
+        break; /* a per-host slot needs no replacement */
     }
 }
 
@@ -46,7 +46,7 @@ static void say_sum(struct lines *l, const char *head, const struct what_if *w)
               w->ends[WHAT_IF_NONE] + w->ends[WHAT_IF_VOTES]);
 }
 
-/* What takes more than half of the votes, and would be without them on the hosts that are left, too. */
+/* If no majority would remain, lists the features and services that would also fail on the surviving hosts. */
 static void say_votes(struct lines *l, const struct context *c, const struct what_if *w)
 {
     struct buf names = {0};
@@ -68,7 +68,7 @@ static void say_votes(struct lines *l, const struct context *c, const struct wha
     buf_deinit(&names);
 }
 
-/* What that does to the services that use them. */
+/* Lists the effects on dependent services. */
 static void say_impact(struct lines *l, struct impact *all, const struct what_if *w, bool meanwhile)
 {
     struct arena mem = {0};
@@ -85,7 +85,7 @@ static void say_impact(struct lines *l, struct impact *all, const struct what_if
     arena_deinit(&mem);
 }
 
-/* The same in one line, so that there is room for all hosts. */
+/* Summarizes the impact in one line, so that all hosts fit into the response. */
 static void count_impact(struct lines *l, struct impact *all, const struct what_if *w,
                          struct bytes host)
 {
@@ -115,7 +115,7 @@ static void say_slots(struct lines *l, const struct context *c, const struct wha
     }
 }
 
-/* What would be down comes first: there may be more than an answer has room for. */
+/* Outages come first, because the response may be truncated. */
 static void say_lost(struct lines *l, const struct context *c, const struct what_if *w)
 {
     struct impact *all = impact_new(&c->catalog, &l->mem);
@@ -151,7 +151,7 @@ static void say_each(struct lines *l, struct place *place, struct context *c, co
 
 enum pass { PASS_COUNTS, PASS_NOWHERE, PASS_SOMEWHERE };
 
-/* What would have no host comes first: there may be more than an answer has room for. */
+/* Slots without a host are listed first, because the response may be truncated. */
 struct applying {
     struct lines *lines;
     const struct context *context;
@@ -180,7 +180,7 @@ static void say_applied(void *arg, struct bytes service, const struct slot *slot
                   BYTES_ARG(why));
 }
 
-/* They are not in the registry, but what is wrong with them would be said there, too. */
+/* Validates the specifications as a real apply would, and fails the request if they are invalid. */
 static bool can_be_applied(struct context *c, struct turn *t, const struct incoming *in,
                            const struct get_what_if *request, struct arena *mem)
 {

@@ -25,7 +25,7 @@ static bool is_asked_for(const struct survey *s, const struct ulid *node)
     return !s->lost_n;
 }
 
-/* The last line is kept for the number of those that are left out. */
+/* Counts an omitted entry if no line is left. The last line is reserved for that count. */
 static bool has_room(struct survey *s)
 {
     bool has = s->lines->count + 1 < WHY_LINES_MAX_ITEMS;

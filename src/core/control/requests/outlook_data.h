@@ -1,10 +1,11 @@
 #ifndef KITH_CONTROL_OUTLOOK_DATA_H
 #define KITH_CONTROL_OUTLOOK_DATA_H
-/* The lines of `kith exposure` and `kith what-if` about data: what is left of each volume and data directory without
- * its host. */
+/* The lines of `kith exposure` and `kith what-if` about data: the standby copies and backups that remain of each
+ * volume and data directory if its host is lost. */
 #include "core/control/requests/lines.h"
 
-/* Of the data on these hosts, if all of them were lost. With `lost_n` 0: of all data, if only their host were. */
+/* Covers the data on the `lost` hosts, assuming that all of them fail. If `lost_n` is 0, covers all data, each
+ * assuming that only its own host fails. */
 void outlook_data_add(struct lines *l, const struct context *c, const struct turn *t,
                       const struct ulid *lost, uint32_t lost_n);
 

@@ -1,6 +1,6 @@
 #ifndef KITH_CONTROL_PORT_REPORT_H
 #define KITH_CONTROL_PORT_REPORT_H
-/* Answers get_ports: the published ports, and the hosts on which they do not answer. */
+/* Handles get_ports: lists the published ports, and the hosts on which they are unavailable. */
 #include "core/control/common/context.h"
 
 void port_report_answer(struct context *c, struct turn *t, const struct incoming *in);

@@ -18,14 +18,14 @@ struct read_wait reads_begin(struct reads *r, const struct incoming *in, bool fo
                               .number = ++r->last};
 }
 
-/* ---- answers ---- */
+/* ---- responses ---- */
 
 void reads_reply(struct turn *t, const struct read_wait *w, enum wire_kind kind,
                  struct bytes payload)
 {
     struct buf out = {0};
 
-    if (!w->route) /* this peer asked by itself */
+    if (!w->route) /* an internal request, without a client */
         return;
     if (!w->forwarded) {
         if (w->hides_output && kind == WIRE_HEALTH_REPORT) {
@@ -60,7 +60,7 @@ void reads_fail(struct turn *t, const struct read_wait *w, enum fail_code code, 
     buf_deinit(&out);
 }
 
-/* ---- under way ---- */
+/* ---- requests in flight ---- */
 
 bool reads_add(struct reads *r, struct context *c, struct turn *t, struct read_wait *w)
 {
@@ -70,7 +70,7 @@ bool reads_add(struct reads *r, struct context *c, struct turn *t, struct read_w
     }
     w->until_us = t->now_us + w->patience_us;
     r->waits[r->count++] = *w;
-    c->dirty = true; /* there is a deadline more */
+    c->dirty = true; /* recompute the deadline */
     return true;
 }
 

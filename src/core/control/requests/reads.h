@@ -14,53 +14,54 @@
 struct context;
 
 struct read_wait {
-    uint64_t number;      /* of the read, or the correlation of what was handed on */
-    struct ulid instance; /* whose output is read here */
-    char service[GET_LOGS_SERVICE_MAX + 1]; /* not empty: that output must be this service's */
-    struct ulid node;                       /* handed on to; zero: read here */
-    uint64_t route;                         /* who asked */
+    uint64_t number;      /* id of the local read, or correlation id of the forwarded request */
+    struct ulid instance; /* the local instance that the request targets */
+    char service[GET_LOGS_SERVICE_MAX + 1]; /* if set, the log must belong to this service */
+    struct ulid node;                       /* the host forwarded to; zero for a local read */
+    uint64_t route;                         /* return route to the requester */
     uint64_t correlation;
-    bool forwarded;        /* asked by another peer for its client */
-    bool hides_output;     /* the client may not read what checks printed (common/check_text.h) */
-    kith_time patience_us; /* READS_TIMEOUT, unless it is set before the read is under way */
+    bool forwarded;        /* the requester is another host, acting for its client */
+    bool hides_output;     /* the client may not read health check output (common/check_text.h) */
+    kith_time patience_us; /* READS_TIMEOUT; may be changed before reads_add() */
     kith_time until_us;
 };
 
-struct reads { /* a zeroed one is valid and empty */
+struct reads { /* zero-initialize for an empty set */
     struct read_wait waits[READS_MAX];
     uint32_t count;
     uint64_t last;
 };
 
-/* `forwarded`: as a part of forward. */
+/* Prepares a wait without registering it. `forwarded` is set if the request arrived inside a `forward` message. */
 struct read_wait reads_begin(struct reads *r, const struct incoming *in, bool forwarded);
 
-/* Answers whoever waits; with reads_take() before, when it was among those under way. */
+/* Responds to the requester. A registered wait must first be removed with reads_take(). */
 void reads_reply(struct turn *t, const struct read_wait *w, enum wire_kind kind,
                  struct bytes payload);
 void reads_fail(struct turn *t, const struct read_wait *w, enum fail_code code, const char *format,
                 ...) __attribute__((format(printf, 4, 5)));
 
-/* From now on it is under way. False: too many are, and whoever asked was told so. */
+/* Registers a copy of the wait, and starts its timeout. If too many are in flight, fails the request and returns
+ * false. */
 bool reads_add(struct reads *r, struct context *c, struct turn *t, struct read_wait *w);
-/* To w->node; or says why not. */
+/* Registers the wait and forwards the request to w->node, or fails the request. */
 void reads_hand_on(struct reads *r, struct context *c, struct turn *t, const struct incoming *in,
                    struct read_wait *w, enum wire_kind kind);
 
-/* Whether the instance that people name (find_instance.h) is on this host: then it is `w->instance`. Else the request,
- * of this kind, is handed on to its host, or refused. */
+/* Resolves `what` (find_instance.h). If the instance is local, sets w->instance and returns true. Otherwise forwards
+ * the request as `kind`, or fails it, and returns false. */
 bool reads_is_here(struct reads *r, struct context *c, struct turn *t, const struct incoming *in,
                    struct read_wait *w, struct bytes what, enum wire_kind kind);
-/* The same for a request that names its host. */
+/* Returns true if `node` is this host. Otherwise forwards or fails the request. */
 bool reads_is_this_host(struct reads *r, struct context *c, struct turn *t,
                         const struct incoming *in, struct read_wait *w, const struct ulid *node,
                         enum wire_kind kind);
 
-/* The one of this number ends. False: it was given up. */
+/* Removes a wait and copies it to *ret. Returns false if it is unknown, as after a timeout. */
 bool reads_take(struct reads *r, uint64_t number, struct read_wait *ret);
-/* An answer to what was handed on. */
+/* Relays the response to a forwarded request. */
 void reads_forwarded(struct reads *r, struct turn *t, const struct incoming *in);
-kith_time reads_settle(struct reads *r, const struct context *c,
-                       struct turn *t); /* gives up what is too old */
+/* Fails expired requests. Returns the next deadline. */
+kith_time reads_settle(struct reads *r, const struct context *c, struct turn *t);
 
 #endif

@@ -12,8 +12,8 @@
 #include "core/wire/gen/request_handlers.h"
 #include "core/wire/text.h"
 
-#define TABLES      64u /* numbers that tables can have */
-#define NEAREST_MAX 64u /* names that one answer looks for: each look goes through all services */
+#define TABLES      64u /* upper bound of table ids */
+#define NEAREST_MAX 64u /* spelling suggestions per response; each scans all services */
 
 /* ---- tables ---- */
 
@@ -54,7 +54,7 @@ static void answer_tables(const struct context *c, struct turn *t, const struct 
     buf_deinit(&out);
 }
 
-/* ---- what is stale ---- */
+/* ---- stale rows ---- */
 
 struct listing {
     struct stale_info items[STALE_LIST_STALE_MAX_ITEMS];
@@ -62,7 +62,7 @@ struct listing {
     struct arena *mem;
 };
 
-/* Rows of one table that are stale for one reason are one line. */
+/* Rows with the same table, subject and remedy share one entry. */
 static void list_stale(void *arg, const struct stale *one)
 {
     struct listing *l = arg;
@@ -118,8 +118,8 @@ void registry_answer(struct control *control, struct turn *t, const struct incom
 
 struct referring {
     const struct catalog *catalog;
-    struct bytes name;             /* that was asked for; empty: all */
-    const struct service *service; /* that it stands for; NULL: none */
+    struct bytes name;             /* the requested name; empty for all */
+    const struct service *service; /* the service that `name` resolves to, or NULL */
     struct ref_info *items;
     uint32_t count, missing;
     struct arena *mem;
@@ -201,5 +201,3 @@ void registry_answer_refs(struct control *control, struct turn *t, const struct 
                     t, in);
     arena_deinit(&mem);
 }
-
-/* ---- which ---- */

@@ -59,7 +59,8 @@ struct handler {
 /* `call` is NULL if the message is for another part. */
 static struct handler handler_of(uint32_t kind);
 
-/* Checks the kind of the sender, and sends the refusal. control_admit() has checked its roles. */
+/* Checks the sender's kind, and fails the request if it is not allowed. control_admit() has already checked its
+ * roles. */
 static bool allowed(struct turn *t, const struct incoming *in, enum authority_verb verb)
 {
     if (authority_sends(in->who.kind, verb))
@@ -102,7 +103,8 @@ static void take_realm_or_drill(struct control *c, struct turn *t, const struct 
         realm_take(&c->context, t, in);
 }
 
-/* Another host asks on behalf of its client. That client must be allowed to send the inner request. */
+/* Handles a request that another host sends on behalf of its client. That client must be allowed to send the inner
+ * request. */
 static void receive_forward(struct control *c, struct turn *t, const struct incoming *in)
 {
     struct forward request;
@@ -128,7 +130,7 @@ static void receive_forward(struct control *c, struct turn *t, const struct inco
     arena_deinit(&mem);
 }
 
-/* The response to a `forward` of this host, for the part that waits for it. */
+/* Passes the response to a `forward` to the module that waits for it. */
 static void receive_forwarded(struct control *c, struct turn *t, const struct incoming *in)
 {
     if (!forwarding_receive(&c->store, t, in) && !check_now_forwarded(&c->check_asks, t, in) &&
@@ -141,8 +143,8 @@ static void receive_forwarded(struct control *c, struct turn *t, const struct in
 
 #include "core/wire/gen/dispatch.inc"
 
-/* A forgotten host deletes its data as soon as it learns of that, so it would neither use nor return a lease or a
- * run. */
+/* A host deletes its data as soon as it learns that it was forgotten, so it would neither use nor return a lease or
+ * a run. */
 static bool is_from_forgotten_host(const struct control *c, const struct incoming *in)
 {
     const struct member *sender = members_get(c->context.catalog.members, &in->who.id);

@@ -7,7 +7,7 @@
 
 struct control;
 
-/* False: not a request of control's. */
+/* Returns false if src/core/control has no handler for the message. */
 bool request_receive(struct control *c, struct turn *t, const struct incoming *in);
 
 #endif

@@ -11,7 +11,7 @@
 
 #include <string.h>
 
-/* ---- what it waits for ---- */
+/* ---- reasons for waiting ---- */
 
 static void print_place(struct buf *out, const struct context *c, const struct instance *i)
 {
@@ -41,13 +41,13 @@ static void print_needs(struct buf *out, const struct context *c, const struct t
     arena_deinit(&mem);
 }
 
-/* How the last run of a job's present version stands. */
+/* Prints the status of the last run of the job's current version. */
 static void print_run(struct buf *out, const struct service *s)
 {
     const struct instance *i, *last = NULL;
     struct arena mem = {0};
 
-    INSTANCES_FOREACH (i, service_instances(s)) /* by slot, then by time */
+    INSTANCES_FOREACH (i, service_instances(s)) /* ordered by slot, then by time */
         last = ulid_equal(instance_spec(i), &s->row.spec) ? i : last;
     buf_str(out, last ? "its run: " : "it has not run yet");
     if (last)
@@ -115,8 +115,8 @@ static void fill_version(const struct state *state, const struct service *s, con
     }
 }
 
-/* The first version is on no trial. While it runs, what is said of it is what shows; afterwards it is the one that a
- * service goes back to. */
+/* The first version never gets a verdict. It is shown as good while it runs and has settled, and after it is
+ * replaced, since it is then the rollback target. */
 static void judge_first(const struct state *state, const struct service *s, struct rollout *r,
                         struct version_info *versions)
 {
@@ -131,7 +131,7 @@ static void judge_first(const struct state *state, const struct service *s, stru
     }
 }
 
-/* The newest ones, newest first. */
+/* Lists the most recent versions, newest first. */
 static void list_versions(const struct state *state, const struct service *s, struct rollout *ret,
                           struct arena *mem)
 {

@@ -11,12 +11,12 @@ struct place;
 void rollout_answer(struct place *place, struct context *c, struct turn *t,
                     const struct incoming *in);
 
-/* Why the version that was applied last does not run; empty: it does. In `mem`, or static. */
+/* Returns why the last applied version was rolled back; empty if it was not. The text is in `mem`, or static. */
 struct bytes rollout_back(const struct state *state, const struct service *s, struct arena *mem);
 
 struct progress;
 
-/* Appends what a service that is not settled waits for. */
+/* Appends the reason why the service has not settled. */
 void rollout_print_waits(struct buf *out, const struct place *place, const struct context *c,
                          const struct turn *t, const struct service *s, const struct progress *p);
 

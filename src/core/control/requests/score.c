@@ -18,10 +18,10 @@ enum {
 };
 enum { CLUSTER_SERVICES = 60, CLUSTER_HOSTS = 25, CLUSTER_MAJORITY = 15 };
 
-#define LOAD_WHOLE 250u /* as core/state/loads.h counts */
-#define LOAD_FREE  90u  /* percent in use that cost no point */
+#define LOAD_WHOLE 250u /* 100 % in the units of core/state/loads.h */
+#define LOAD_FREE  90u  /* utilization up to this percentage costs no points */
 
-struct share { /* of nothing all is there */
+struct share { /* 0 of 0 earns full points */
     uint64_t has, of;
 };
 
@@ -42,7 +42,7 @@ static void add(const struct score_sight *by, struct score *s, const char *name,
     s->state = s->points == FULL ? HEALTH_STATE_HEALTHY : HEALTH_STATE_DEGRADED;
 }
 
-/* What serves nobody has no points for anything. */
+/* A subject that is not serving gets no points in any part. */
 static void take_down(struct score *s)
 {
     for (uint32_t k = 0; k < s->parts_n; k++) {
@@ -82,7 +82,7 @@ static bool is_ready(const struct catalog *c, const struct instance *i)
     return instance_serves(c, i) || (i->succeeded && instance_placed(c, i) && instance_done(i));
 }
 
-/* NULL: it is steady. */
+/* Returns NULL if the instance is steady. */
 static const char *unsteady(const struct score_sight *by, const struct instance *i)
 {
     struct arena mem = {0};
@@ -105,7 +105,7 @@ static bool is_there(const struct catalog *c, const struct service *s)
                                            : service_active(c, s));
 }
 
-/* What it needs counts twice as much as what it only wants, and an edge that is held out as missing. */
+/* `needs` weigh twice as much as `wants`. An ignored edge counts as unavailable. */
 static void add_dependencies(const struct score_sight *by, struct score *ret,
                              const struct service *s)
 {
@@ -246,7 +246,7 @@ struct score score_host(const struct score_sight *by, const struct member *m)
 
 /* ---- the cluster ---- */
 
-/* True: there are some, and all are down. */
+/* Adds the mean score of the non-idle items of `kind`. Returns true if there are such items and all are down. */
 static bool add_mean(const struct score_sight *by, struct score *ret, enum health_subject kind,
                      const struct health_item *items, uint32_t n)
 {

@@ -11,7 +11,7 @@
 struct endpoint_set;
 
 #define SCORE_PARTS_MAX 5
-/* An instance that ended by itself is steady again when its process has been up for so long. */
+/* After an unexpected exit, an instance counts as steady again once it has been up this long. */
 #define SCORE_STEADY (10 * KITH_MIN)
 
 struct score {
@@ -25,19 +25,19 @@ struct score_sight {
     const struct context *context;
     const struct endpoint_set *endpoints;
     const struct turn *turn;
-    struct arena *mem; /* of the texts */
+    struct arena *mem; /* for the reason strings */
 };
 
 struct score score_instance(const struct score_sight *by, const struct instance *i);
 struct score score_service(const struct score_sight *by, const struct service *s);
 struct score score_host(const struct score_sight *by, const struct member *m);
-/* By the scores of its hosts and services. */
+/* Combines the scores of the hosts and services in `items`. */
 struct score score_cluster(const struct score_sight *by, const struct health_item *items,
                            uint32_t n);
 
-/* With the reason of the part that costs most points. */
+/* Summarizes a score, with the reason of the part that loses the most points. */
 struct health_item score_item(const struct score *s, enum health_subject kind, struct bytes name);
-/* It is meant to serve now: it counts for its host and its service. */
+/* Whether the instance should be serving now, and so affects the scores of its host and service. */
 bool score_counts(const struct catalog *c, const struct instance *i);
 
 #endif

@@ -23,7 +23,7 @@ struct listing {
     const struct turn *t;
     struct arena *mem;
     bool detailed;
-    struct tally *tally; /* counted once for all services */
+    struct tally *tally; /* shared by all services */
 };
 
 /* ---- the state of a service ---- */
@@ -68,7 +68,7 @@ static void find_failure(const struct listing *l, const struct service *s,
     }
 }
 
-/* Why the host of this instance does not start the present version; empty: it has not refused it. */
+/* Returns why the instance's host refuses to start the current version; empty if it does not. */
 static struct bytes refusal_of(const struct listing *l, const struct service *s,
                                const struct instance *i)
 {
@@ -81,8 +81,7 @@ static struct bytes refusal_of(const struct listing *l, const struct service *s,
     return i->state == INSTANCE_STATE_REFUSED ? reason : (struct bytes){0};
 }
 
-/* Either the host of a slot has refused it, or a slot needs a host and none fits. The coordinator keeps trying. */
-/* The host that has its data and is down; NULL: there is none. */
+/* Returns a host that has data of the service and is down, or NULL. */
 static const struct ulid *awaited_host(const struct catalog *c, const struct service *s)
 {
     struct placement *p;
@@ -100,6 +99,8 @@ static const struct ulid *awaited_host(const struct catalog *c, const struct ser
     return NULL;
 }
 
+/* Prints why the service cannot progress: its data is on a host that is down, a host refused a slot, or no host
+ * fits. The coordinator keeps trying. */
 static void print_block(struct buf *out, const struct listing *l, const struct service *s)
 {
     const struct catalog *c = &l->c->catalog;
@@ -189,7 +190,7 @@ static const char *range_text(struct arena *mem, unsigned first, unsigned more)
     return more ? arena_printf(mem, "%u-%u", first, first + more) : arena_printf(mem, "%u", first);
 }
 
-/* The port that was chosen for an entry without a number; 0: none yet. */
+/* The port assigned to an entry that specifies none; 0 if not assigned yet. */
 static uint16_t assigned_port(const struct listing *l, const struct service *s,
                               const struct published_port *p)
 {
@@ -368,7 +369,8 @@ static void compare_variables(struct changes *all, const struct bundle *is,
     }
 }
 
-/* Another seed changes the files in a volume, and not how it is mounted. It is noted here, and taken out of `next`. */
+/* A new seed changes a volume's files, not the mount. Reports that change, and resets the seed in `next` so that
+ * compare_fields() ignores it. */
 static void compare_seeds(struct changes *all, const struct container_spec *is,
                           struct container_spec *next, struct arena *mem)
 {
@@ -402,7 +404,7 @@ static bool has_ingress_name(const struct mesh_spec *mesh, struct bytes host)
     return false;
 }
 
-/* A site goes offline by that, which "mesh" alone does not tell. */
+/* Dropping an ingress name takes a site offline, which the generic change "mesh" would not reveal. */
 static void note_dropped_names(struct changes *all, const struct mesh_spec *is,
                                const struct mesh_spec *next, struct arena *mem)
 {

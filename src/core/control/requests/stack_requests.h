@@ -1,12 +1,12 @@
 #ifndef KITH_CONTROL_STACK_REQUESTS_H
 #define KITH_CONTROL_STACK_REQUESTS_H
-/* The questions about stacks: `kith stacks`, `kith ps`, and the plan and progress of `kith deploy`. */
+/* Handles queries about stacks: `kith stacks`, `kith ps`, and the plan and progress of `kith deploy`. */
 #include "core/control/placement/place.h"
 
-/* Message get_stacks. */
+/* Handles get_stacks. */
 void stack_requests_list(const struct place *place, const struct context *c, struct turn *t,
                          const struct incoming *in);
-/* Message get_plan. */
+/* Handles get_plan. */
 void stack_requests_plan(const struct context *c, struct turn *t, const struct incoming *in);
 
 #endif

@@ -100,7 +100,7 @@ static bool check_settings(const struct telemetry_settings *s, const struct cont
     for (uint32_t i = 0; i < s->secret_headers_n && !why->len; i++) {
         const struct pair *header = &s->secret_headers[i];
 
-        /* What was given in place of the name may be the value, so it is not repeated. */
+        /* The user may have passed the secret's value instead of its name, so do not echo it. */
         if (!label_ok(header->value) || !state_get(t->state, TABLE_ID_SECRET, header->value))
             buf_printf(why,
                        "the secret for " BYTES_FMT
@@ -109,13 +109,13 @@ static bool check_settings(const struct telemetry_settings *s, const struct cont
     }
     if (!why->len && !has_ca)
         buf_str(why, "--ca-cert has no certificate in PEM: give the CA's root certificate");
-    /* From this level on, hosts pass on the rows even if they do not export anything themselves. */
+    /* From this feature level on, hosts replicate the rows even if they export nothing themselves. */
     if (!why->len && members_feature(c->catalog.members) < FEATURE_BRIDGES)
         buf_str(why, "some hosts run a version that cannot store the settings: upgrade them first");
     return !why->len;
 }
 
-/* A sink that stays keeps its start, so that it gets the output that still waits for it. */
+/* An existing sink keeps its start time, so that it still receives its backlog. */
 static void stamp_sinks(struct telemetry_settings *s, const struct turn *t, struct arena *mem)
 {
     struct telemetry_settings before = telemetry_rows_settings(t->state, mem);

@@ -5,7 +5,7 @@
 #include "core/control/catalog/catalog.h"
 #include "core/control/requests/lines.h"
 
-/* The winner is named only if `who`, which may be NULL, may see it. */
+/* Names the winning service only if `who` has permission to see it. `who` may be NULL. */
 void why_claims(struct lines *l, const struct catalog *c, const struct authority_subject *who,
                 const struct service *s);
 

@@ -18,7 +18,7 @@ static void compare(struct lines *l, const struct context *c, const struct servi
               tally_permille(h, service_spec(&c->catalog, s)));
 }
 
-/* Nothing keeps it from this host, but another one is better, or has the slot already. */
+/* The host is eligible, but another one ranks higher or already has the slot. */
 static void others_better(struct lines *l, struct place *place, const struct context *c,
                           const struct turn *t, const struct vacancy *v, const struct tally *tally,
                           const struct tally_host *h)
@@ -156,7 +156,7 @@ static void say_choice(struct lines *l, struct place *place, const struct contex
     }
 }
 
-/* The slot that is asked about: one without a host, else the first. */
+/* Picks the host's own slot for a per-host service. Otherwise picks the first slot without an instance, or slot 0. */
 static struct vacancy slot_to_explain(const struct context *c, struct service *s,
                                       const struct ulid *node)
 {
@@ -182,7 +182,7 @@ static void why_not(struct lines *l, struct place *place, const struct context *
 {
     struct tally tally = {.mem = &l->mem};
     struct vacancy v = slot_to_explain(c, s, &m->id);
-    kith_time at_us = place->at_us; /* nothing is decided here */
+    kith_time at_us = place->at_us; /* a query must not change the scheduler's deadline */
 
     tally_service(&tally, &c->catalog, s);
     const struct tally_host *h = tally_find(&tally, &m->id);

@@ -11,7 +11,7 @@
 struct source {
     struct ulid instance, node;
     struct bytes node_name;
-    uint64_t number; /* of the request to its host; 0: none is in flight */
+    uint64_t number; /* correlation id of the request in flight, or 0 */
 };
 
 struct why_wait {
@@ -37,7 +37,7 @@ void why_output_deinit(struct why_waits *waits)
 
 /* ---- lines ---- */
 
-/* Of the newest failed check that printed something. */
+/* Adds the output of the newest failed check that printed anything. */
 static void add_output(struct why_wait *w, const struct source *s,
                        const struct check_record *records, uint32_t count)
 {
@@ -56,7 +56,6 @@ static void add_missing(struct why_wait *w, const struct source *s, const char *
               ulid_text(&s->instance).s, BYTES_ARG(s->node_name), why);
 }
 
-/* Also frees `w`. */
 static void respond(struct why_wait *w, struct turn *t)
 {
     struct buf out = {0};
@@ -102,7 +101,8 @@ static void request_report(struct control *c, struct turn *t, const struct incom
     forward_encode(&out, &(struct forward){.kind = WIRE_GET_HEALTH,
                                            .payload = buf_bytes(&inner),
                                            .principal_kind = in->who.kind});
-    s->number = ++c->reads.last; /* `forwarded` is matched against the reads too */
+    /* Shares the id space of `reads`, which also receive `forwarded` responses. */
+    s->number = ++c->reads.last;
     post_send(t->post, t->out, uri, WIRE_FORWARD, buf_bytes(&out), s->number);
     buf_deinit(&inner);
     buf_deinit(&out);

@@ -1,13 +1,13 @@
 #ifndef KITH_CONTROL_WHY_OUTPUT_H
 #define KITH_CONTROL_WHY_OUTPUT_H
 /*
- * The last lines of `kith why`: what the failed check programs printed. Only the host of an instance has that output
- * (host/check_log.h), so other hosts request it from there, for clients that may read the service. A host that does
- * not respond within WHY_OUTPUT_TIMEOUT is named instead.
+ * Appends the output of failed exec checks to `kith why`, for clients that may read the service. Only an instance's
+ * host has that output (host/check_log.h), so other hosts request it from there. If a host does not respond within
+ * WHY_OUTPUT_TIMEOUT, the response reports that instead.
  */
 #include "core/state/turn.h"
 
-#define WHY_OUTPUT_INSTANCES 8  /* for one service */
+#define WHY_OUTPUT_INSTANCES 8  /* per request */
 #define WHY_OUTPUT_WAITS     32 /* requests in flight */
 #define WHY_OUTPUT_TIMEOUT   (2 * KITH_SEC)
 
@@ -16,20 +16,21 @@ struct instance;
 struct lines;
 struct service;
 
-struct why_waits { /* a zeroed one is valid and empty */
+struct why_waits { /* zero-initialize for an empty set */
     struct why_wait *first;
     uint32_t count;
 };
 
 void why_output_deinit(struct why_waits *waits);
 
-/* Responds with these lines and the outputs, now or later. The request is about `s`, or about `one` if `s` is NULL. */
+/* Responds with `lines` and the check output, now or later. The request is about `s`, or about `instance` if `s` is
+ * NULL. */
 void why_output_answer(struct control *c, struct turn *t, const struct incoming *in,
                        const struct lines *lines, const struct service *s,
                        const struct instance *one);
-/* Takes a message `forwarded`. False: it responds to something else. */
+/* Handles a `forwarded` response. Returns false if it belongs to another module. */
 bool why_output_forwarded(struct why_waits *waits, struct turn *t, const struct incoming *in);
-/* Responds to the requests whose time is over. Returns the next deadline. */
+/* Responds to the requests that are complete or have timed out. Returns the next deadline. */
 kith_time why_output_settle(struct why_waits *waits, struct turn *t);
 
 #endif

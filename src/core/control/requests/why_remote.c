@@ -7,7 +7,7 @@
 #include "core/control/federation/exports.h"
 #include "core/control/federation/residency.h"
 
-/* What the residency rule says, and of what place the other cluster is. */
+/* Names the residency rule that blocks the export, and the remote cluster's location. */
 static void say_kept(struct lines *l, const struct exports_why *why, const struct bridge *b)
 {
     if (b->row.place.len)
@@ -22,7 +22,7 @@ static void say_kept(struct lines *l, const struct exports_why *why, const struc
                   BYTES_ARG(why->rule), BYTES_ARG(b->name));
 }
 
-/* Only some may call it by the mesh: no other cluster is among them (src/core/mesh/mesh_relay.c). */
+/* A mesh allow list never admits callers from another cluster (src/core/mesh/mesh_relay.c). */
 static bool is_locked(const struct context *c, struct bytes service)
 {
     const struct service *s = catalog_find(&c->catalog, service);

@@ -7,8 +7,8 @@
 #include <assert.h>
 #include <string.h>
 
-#define WHOLE     1000u                   /* an instance */
-#define BUSY_MOST UINT64_C(1000000000000) /* as the message takes */
+#define WHOLE     1000u
+#define BUSY_MOST UINT64_C(1000000000000) /* the limit of tell_demand.busy */
 
 void demand_deinit(struct demand *d)
 {
@@ -23,7 +23,7 @@ const struct scale_spec *demand_scales(const struct catalog *c, const struct ser
     return spec && !service_every_host(s) ? &spec->scale : NULL;
 }
 
-/* ---- what is known ---- */
+/* ---- stored reports ---- */
 
 static void put(struct demand *d, const struct demand_entry *one)
 {
@@ -111,8 +111,8 @@ kith_time demand_quiet(const struct demand *d, const struct ulid *service, const
     return own && own->quiet_us != KITH_NEVER ? own->quiet_us : now_us;
 }
 
-/* Who decides, and who would next, are told of all work, and keep since when there has been none. One that has only
- * begun to be told, as after a restart, goes by what the others know, until it has heard of some itself. */
+/* Coordinator and successor receive all reports, and track the start of the idle period. A host that has only just
+ * begun to receive them, as after a restart, adopts the other hosts' idle time until it sees load itself. */
 static void look_back(const struct demand *d, struct demand_entry *own, kith_time now_us)
 {
     const struct demand_entry *before = entry_of(d, &own->service, &own->node);
@@ -120,7 +120,7 @@ static void look_back(const struct demand *d, struct demand_entry *own, kith_tim
 
     own->worked = told && before->worked;
     own->quiet_us = told ? before->quiet_us : now_us;
-    kith_time others_us = now_us; /* as they know it */
+    kith_time others_us = now_us; /* the earliest idle start that others report */
 
     assert(d->items || !d->count);
     for (uint32_t i = 0; i < d->count; i++) {
@@ -149,7 +149,7 @@ static const struct mesh_info *find_in_mesh(const struct mesh_status *mesh, stru
     return NULL;
 }
 
-/* False: nothing of it shows here. */
+/* Returns false if this host has no measurements of the service. */
 static bool look(const struct context *c, const struct facts *facts, const struct mesh_status *mesh,
                  const struct service *s, struct demand_entry *ret)
 {
@@ -171,7 +171,7 @@ static bool look(const struct context *c, const struct facts *facts, const struc
     return seen || info->load || info->requests;
 }
 
-/* ---- telling who decides ---- */
+/* ---- reporting to the coordinator ---- */
 
 static void send_to(const struct context *c, struct turn *t, const struct ulid *to,
                     const struct demand_entry *one)
@@ -213,7 +213,7 @@ static void tell(struct demand *d, const struct context *c, struct turn *t,
         send_to(c, t, &next, one);
 }
 
-/* Others see work of it, or that there is none, and tell this host. */
+/* Whether this host holds an unexpired measurement of the service, even one of zero load. */
 static bool is_told(const struct demand *d, const struct ulid *service, kith_time now_us)
 {
     uint64_t busy;

@@ -1,11 +1,11 @@
 #ifndef KITH_CONTROL_DEMAND_H
 #define KITH_CONTROL_DEMAND_H
 /*
- * The load of services with `scale:`, computed by work.h. Each host reports what it sees whenever its metrics are
- * sampled, and immediately when the mesh sees a large increase. Reports go to the service's coordinator and to the host
- * that would succeed it (placement/place.h), so the successor has all of them when the coordinator is lost.
+ * Collects the load of services with `scale:`, as computed by work.h. Each host reports its measurements whenever its
+ * metrics are sampled, and immediately after a large increase. Reports go to the service's coordinator and to its
+ * successor (placement/coordinator.h), so the successor has all of them when the coordinator is lost.
  *
- * A host's report expires after DEMAND_FRESH.
+ * A report expires after DEMAND_TTL.
  */
 #include "core/control/alerts/facts.h"
 #include "core/control/common/context.h"
@@ -13,50 +13,51 @@
 #include "core/wire/gen/client.h"
 
 #define DEMAND_FRESH (25 * KITH_SEC)
-#define DEMAND_MAX   4096u /* services and hosts that are known of; more are not taken */
+#define DEMAND_MAX   4096u /* (service, host) entries; further reports are dropped */
 
+/* One host's latest report about one service. */
 struct demand_entry {
     struct ulid service, node;
-    uint64_t busy;    /* thousandths of an instance */
+    uint64_t busy;    /* load, in thousandths of a fully busy instance */
     uint32_t ceiling; /* see work_add() */
     bool slow;
-    bool elsewhere;    /* this host's own, and others are to know it */
-    bool blind;        /* nothing of it shows there: it only tells what it was told */
-    bool worked;       /* this host's own: there was work since it is told */
-    kith_time work_us; /* when its node said last that there is work; 0: not yet */
-    kith_time
-        quiet_us; /* as its node knows, there has been no work since then; KITH_NEVER: it does not know */
-    struct instance_size needs; /* the most that one instance there does */
+    bool elsewhere; /* a local entry, on a host that is neither coordinator nor successor */
+    bool blind;     /* the host has no measurements, and only relays the idle time */
+    bool worked;    /* local entry only: load was seen since this host began to receive reports */
+    kith_time work_us;  /* when the host last reported any load; 0 if never */
+    kith_time quiet_us; /* start of the idle period according to that host; KITH_NEVER if unknown */
+    struct instance_size needs; /* the largest needs of any instance on that host */
     kith_time at_us;
 };
 
-struct demand { /* a zeroed one is valid and empty */
+struct demand { /* zero-initialize for an empty set */
     struct demand_entry *items;
     uint32_t count, room;
 };
 
 void demand_deinit(struct demand *d);
 
-/* Whether this service is scaled. NULL: it is not, or is not to run. */
+/* Returns the service's autoscaling settings, or NULL if it is inactive or not autoscaled. */
 const struct scale_spec *demand_scales(const struct catalog *c, const struct service *s);
 
-/* The figures were measured. `mesh` is the latest report of this host's mesh. */
+/* Sends this host's reports. Call after each metrics sample. `mesh` is the latest status of this host's mesh. */
 void demand_measure(struct demand *d, struct context *c, const struct facts *facts,
                     const struct mesh_status *mesh, struct turn *t);
-/* In between, of the same figures as they are now: tells at once of what has much more to do. */
+/* Call between samples. Reports only services whose load has risen sharply, or from zero. */
 void demand_hurry(struct demand *d, struct context *c, const struct facts *facts,
                   const struct mesh_status *mesh, struct turn *t);
-/* Another host says what it sees (message tell_demand). */
+/* Handles another host's report (message tell_demand). */
 void demand_receive(struct demand *d, const struct turn *t, const struct incoming *in);
 
-/* Since when there has been no work, as far as this host and whoever decided before know; `now_us`: there is some. */
+/* Returns when the service became idle, including what earlier coordinators observed; `now_us` if unknown. */
 kith_time demand_quiet(const struct demand *d, const struct ulid *service, const struct ulid *self,
                        kith_time now_us);
 
-/* The most that one of its instances needs. */
+/* The largest resource needs of any instance of the service. */
 struct instance_size demand_needs(const struct demand *d, const struct ulid *service);
 
-/* All that is known of it. False: nothing is. */
+/* Sums the unexpired reports. *ret_slow is set if any reports a missed latency objective. Returns false if there are
+ * none. */
 bool demand_of(const struct demand *d, const struct ulid *service, kith_time now_us,
                uint64_t *ret_busy, bool *ret_slow);
 

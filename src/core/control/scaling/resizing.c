@@ -1,15 +1,15 @@
 #include "core/control/scaling/resizing.h"
 
 #define MIB      (UINT64_C(1) << 20)
-#define CPU_STEP 10u /* thousandths */
-#define MATTERS  10u /* percent */
+#define CPU_STEP 10u /* millicores */
+#define MATTERS  10u
 
 bool resizing_bounded(const struct scale_spec *scale)
 {
     return scale->cpu_max || scale->memory_max;
 }
 
-/* `limit`: no process gets more, so none can have shown that it needs it. */
+/* Caps `needs` at `limit`, since no process can have used more, and then clamps it to the bounds. */
 static uint64_t choose(uint64_t is, uint64_t needs, uint64_t least, uint64_t most, uint64_t limit,
                        uint64_t step)
 {

@@ -4,7 +4,7 @@
 
 /* ---- the idle timeout ---- */
 
-#define FORGET 200 /* a gap counts for so much less with each that follows: one part of so many */
+#define FORGET 200 /* each new gap decays the old costs by 1/200 */
 #define STRICT 6
 
 static const kith_time choices[SCALE_GAPS_CHOICE] = {
@@ -38,11 +38,11 @@ kith_time scale_gaps_idle(const struct scale_gaps *g)
 
 /* ---- the number of instances ---- */
 
-#define WHOLE  1000u    /* an instance */
-#define TURN   1000000u /* a turn */
+#define WHOLE  1000u
+#define TURN   1000000u /* one reversal */
 #define DAY    (24 * KITH_HOUR)
-#define MOST   UINT64_C(1000000000000) /* nothing that is measured comes near it */
-#define LITTLE 100u /* that is expected of what nobody calls: so much is never ruled out */
+#define MOST   UINT64_C(1000000000000) /* far above any real load */
+#define LITTLE 100u /* Forecasts below this are noise: even an idle service gets a small one. */
 #define UNSEEN KITH_MIN
 
 uint32_t scale_wanted(uint64_t load, bool strict)
@@ -53,7 +53,7 @@ uint32_t scale_wanted(uint64_t load, bool strict)
     return (uint32_t)((bounded + (strict ? room * 4 / 5 : room / 2) + WHOLE - 1) / WHOLE);
 }
 
-/* ---- the work ---- */
+/* ---- smoothing ---- */
 
 static uint64_t even_out(struct scale_past *p, uint64_t now, uint32_t is, kith_time now_us)
 {
@@ -62,12 +62,13 @@ static uint64_t even_out(struct scale_past *p, uint64_t now, uint32_t is, kith_t
 
     int64_t by = (value - p->mean) * (apart_us < KITH_MIN ? apart_us / KITH_MS : 60000) / 60000;
 
-    p->mean += by ? by : (value > p->mean) - (value < p->mean); /* it gets there, to 0 too */
+    /* Converge despite integer rounding. */
+    p->mean += by ? by : (value > p->mean) - (value < p->mean);
     p->mean_us = now_us;
     return (uint64_t)(now * 10 >= (uint64_t)is * WHOLE * 9 && value > p->mean ? value : p->mean);
 }
 
-/* ---- what was wanted ---- */
+/* ---- history ---- */
 
 static void remember(struct scale_past *p, uint32_t wanted, kith_time now_us)
 {
@@ -126,12 +127,12 @@ static uint32_t larger(uint32_t a, uint32_t b)
     return a > b ? a : b;
 }
 
-/* How long there has been nothing to do, and how long the gaps are. */
+/* Tracks the current idle period, and records the gaps between calls. */
 static void watch(struct scale_past *p, const struct scale_spec *spec, uint64_t load,
                   kith_time now_us)
 {
-    if (p->mean_us &&
-        now_us - p->mean_us > UNSEEN) /* what it would have wanted meanwhile is not known */
+    /* The desired counts during the gap are unknown. */
+    if (p->mean_us && now_us - p->mean_us > UNSEEN)
         p->first_us = now_us;
     if (load && p->worked)
         scale_gaps_add(&p->gaps, now_us - p->busy_us, spec->strict);
@@ -143,12 +144,12 @@ static void watch(struct scale_past *p, const struct scale_spec *spec, uint64_t 
 static void rest(struct scale_past *p, struct scale_decision *ret)
 {
     p->grew = false;
-    p->mean = 0; /* else it would be wanted again for that */
+    p->mean = 0; /* or the remaining average would start an instance again */
     ret->count = 0;
     ret->why = SCALE_RESTS;
 }
 
-/* What has not been watched for so long may have wanted more before. */
+/* Requires a full window of observations, since the earlier demand may have been higher. */
 static void shrink(struct scale_past *p, const struct scale_spec *spec, uint32_t is,
                    kith_time now_us, struct scale_decision *ret)
 {
@@ -176,7 +177,7 @@ struct scale_decision scale_decide(struct scale_past *past, const struct scale_s
         .count = is, .wanted = scale_wanted(most, spec->strict), .work = work};
     bool slow = load->slow && is && (!past->slow_us || now_us - past->slow_us >= SCALE_SLOW);
 
-    if (slow && ret.wanted <= is) { /* half as many again */
+    if (slow && ret.wanted <= is) { /* grow by 50 % */
         ret.wanted = is + larger(1, is / 2);
         ret.why = SCALE_GROWS_SLOW;
         past->slow_us = now_us;

@@ -27,7 +27,7 @@ const struct scaled *scaling_of(const struct scaling *s, const struct ulid *serv
     return NULL;
 }
 
-/* ---- figures ---- */
+/* ---- metrics ---- */
 
 uint32_t scaling_metrics(const struct scaling *s, const struct context *c, kith_time now_us,
                          struct metric_value *ret, struct arena *mem)
@@ -55,7 +55,7 @@ uint32_t scaling_metrics(const struct scaling *s, const struct context *c, kith_
     return n;
 }
 
-/* What the shell expects; 0: it says nothing. */
+/* Returns the daemon's load forecast, or 0 if there is none. */
 static uint64_t expected(const struct facts *facts, struct bytes name)
 {
     struct arena mem = {0};
@@ -71,7 +71,7 @@ static uint64_t expected(const struct facts *facts, struct bytes name)
     return ret;
 }
 
-/* ---- in words ---- */
+/* ---- messages ---- */
 
 static void put_instances(struct buf *out, uint64_t thousandths)
 {
@@ -79,7 +79,6 @@ static void put_instances(struct buf *out, uint64_t thousandths)
                (unsigned long long)(thousandths % 1000 / 100));
 }
 
-/* After which time without a call it ends. */
 static void put_idle(struct buf *out, const struct scaled *s)
 {
     kith_time idle_us = scale_gaps_idle(&s->past.gaps);
@@ -167,7 +166,7 @@ static struct scaled *entry(struct scaling *s, const struct ulid *service)
     return &s->items[s->count++];
 }
 
-/* As a person would, with the reason. */
+/* Uses the same path as a user's command, so that the change and its reason are recorded. */
 static void command(struct control *c, struct turn *t, const struct change *request)
 {
     struct incoming in = {.who = {.kind = PRINCIPAL_KIND_NODE, .name = bytes_str(AUTHOR)}};
@@ -194,7 +193,7 @@ static void scale(struct control *c, struct turn *t, const struct service *s,
     buf_deinit(&why);
 }
 
-/* A day after the last version was applied, and not at once again when that is refused. */
+/* Resizes no sooner than a day after the last version was applied. A refused resize is retried after an hour. */
 static void resize(struct control *c, struct turn *t, const struct service *s, struct scaled *one)
 {
     const struct service_spec *spec = service_spec(&c->context.catalog, s);
@@ -231,7 +230,7 @@ static void look_at(struct control *c, struct turn *t, const struct service *s,
 
     if (!one)
         return;
-    one->seen = true; /* also of one that has ended for want of calls, for the next time */
+    one->seen = true; /* also keep the history of a service that has scaled to zero */
     if (!known)
         return;
     one->load = (struct scale_load){

@@ -13,42 +13,44 @@
 #include "core/control/scaling/demand.h"
 #include "core/control/scaling/scale_policy.h"
 
-#define SCALING_MAX 64u /* services, of those that a host decides for */
+#define SCALING_MAX 64u /* autoscaled services per coordinator */
 
 struct control;
 
 struct scaled {
     struct ulid service;
     struct scale_past past;
-    struct scale_load load; /* that it was decided by last */
+    struct scale_load load; /* the input of the last decision */
     struct scale_decision decided;
-    struct instance_size needs; /* the most that one of its instances does; 0: not known */
-    kith_time sized_us;         /* when its instances were to be given more or less last */
+    struct instance_size needs; /* the largest needs of any instance; 0 if unknown */
+    kith_time sized_us;         /* the last resize attempt */
     bool seen;
 };
 
-struct scaling { /* a zeroed one is valid and empty */
+struct scaling { /* valid when zeroed */
     struct demand demand;
-    struct scaled *items; /* SCALING_MAX; NULL while there is none */
+    struct scaled *items; /* SCALING_MAX entries, allocated on first use */
     uint32_t count;
 };
 
 void scaling_deinit(struct scaling *s);
 
-/* Once a second. */
+/* Makes the scaling decisions. Call once a second. */
 void scaling_look(struct control *c, struct turn *t);
 
-/* What all that is known of services have to do, for the history: up to SCALING_MAX into `ret`; names in mem. */
+/* Writes service/NAME/demand to `ret` for up to SCALING_MAX services with known load. Allocates names in `mem`.
+ * Returns the count. */
 uint32_t scaling_metrics(const struct scaling *s, const struct context *c, kith_time now_us,
                          struct metric_value *ret, struct arena *mem);
 
-/* The last decision about a service and what it was made by. NULL: this host decides nothing about it. */
+/* Returns the last decision about a service with its inputs, or NULL if this host has made none. */
 const struct scaled *scaling_of(const struct scaling *s, const struct ulid *service);
 
-/* "an instance is given 0.50 processors and 256 MiB, and needs 0.20 and 130 MiB"; `s`: NULL if nothing is known. */
+/* Prints, for example, "each instance reserves 0.50 CPUs, and needs 0.20 CPUs based on the last 7 days". `s` may be
+ * NULL. */
 void scaling_print_size(struct buf *out, const struct scaled *s, const struct service_spec *spec);
 
-/* "work for 2.3 instances, at most 3.1 expected: 5 wanted", with what stands in the way of it. */
+/* Prints, for example, "load for 2.3 instances now: 4 wanted", followed by any limit that applies. */
 void scaling_print(struct buf *out, const struct scaled *s, const struct scale_spec *spec);
 
 #endif

@@ -2,14 +2,14 @@
 
 #include "lib/base/arena.h"
 
-#define PROCESSOR  1000u   /* thousandths */
-#define WEIGHT_MAX 100000u /* so that the products of thousands of hosts fit */
+#define PROCESSOR  1000u
+#define WEIGHT_MAX 100000u /* prevents overflow with thousands of hosts */
 
 struct sight {
     const struct service_spec *spec;
-    struct bytes instances, service; /* what names of their series begin with */
+    struct bytes instances, service; /* prefixes of the series names */
     uint64_t busy;
-    uint64_t requests, p50_us; /* of the series that are being gone through */
+    uint64_t requests, p50_us; /* from the current group of series */
     bool slow, any;
 };
 
@@ -19,7 +19,7 @@ static struct bytes behind(struct bytes series, struct bytes begin)
                                        : (struct bytes){0};
 }
 
-/* What follows the last slash. */
+/* Returns the text after the last slash. */
 static struct bytes last_part(struct bytes series)
 {
     size_t at = series.len;
@@ -37,8 +37,8 @@ static void see_cpu(struct sight *s, uint64_t percent)
     s->any = true;
 }
 
-/* Requests, then what half and 95 of 100 of them took at most: in this order they are told. The mean lies so far
- * between, for requests that all take the same as for those that take any time. */
+/* Applies Little's law. Expects requests, latency_p50 and latency_p95 in that order. The mean latency is estimated
+ * as p50 + 0.13 * (p95 - p50), which fits both constant and exponentially distributed latencies. */
 static void see_requests(struct sight *s, struct bytes figure, uint64_t value)
 {
     uint64_t at_once = s->spec->scale.at_once ? s->spec->scale.at_once : 1;
@@ -47,7 +47,7 @@ static void see_requests(struct sight *s, struct bytes figure, uint64_t value)
         s->requests = value;
         s->p50_us = 0;
         s->any = true;
-        s->busy += value > 0; /* somebody asks for it */
+        s->busy += value > 0; /* any request makes the load nonzero */
     } else if (bytes_equal_str(figure, "latency_p50")) {
         s->p50_us = value;
     } else if (bytes_equal_str(figure, "latency_p95")) {
@@ -66,7 +66,7 @@ static void see(struct sight *s, const struct metric_value *f)
     struct bytes rest = behind(f->series, meshed && !by_cpu ? s->service : s->instances);
     struct bytes figure = last_part(rest);
 
-    /* Where it runs, and is not called through the mesh, there is nothing to do: that is known, too. */
+    /* A local instance without mesh traffic is a measurement too: of zero load. */
     s->any = s->any || (meshed && behind(f->series, s->instances).len);
 
     if (!rest.len || f->value == METRIC_UNKNOWN)

@@ -14,22 +14,22 @@
 #include "core/wire/gen/service.h"
 #include "core/wire/wire_metric.h"
 
-/* Of the figures of one host: those of one thing stand together, as the host tells them. `slow`: it takes longer than
- * its sla promises. False: none of them is about it. */
+/* Computes a service's load from one host's metrics, in which the series of each instance or service must be
+ * adjacent. *ret_slow is set if the latency objective is missed. Returns false if no metric concerns the service. */
 bool work_seen(const struct service_spec *spec, const struct metric_value *figures, uint32_t n,
                uint64_t *ret_busy, bool *ret_slow);
 
-struct work_sum {            /* of the reports of several hosts; a zeroed one is empty */
-    uint64_t plain, bounded; /* without a ceiling, and with one */
+struct work_sum {            /* accumulates the reports of several hosts; empty when zeroed */
+    uint64_t plain, bounded; /* load reported without a ceiling, and with one */
     uint64_t ceilings, weights;
 };
 
-/* `ceiling` as in core/mesh/concurrency.h; 0: none. */
+/* `ceiling` is defined in core/mesh/concurrency.h; 0 means none. */
 void work_add(struct work_sum *sum, uint64_t busy, uint32_t ceiling);
-/* The sum, limited by the mean of the ceilings. Each ceiling counts in proportion to its host's load. */
+/* The total load. The bounded part is limited to the mean of the ceilings, weighted by each host's load. */
 uint64_t work_total(const struct work_sum *sum);
 
-/* The most that one of its instances on that host needs, by what it used. */
+/* The largest resource needs of the service's instances on one host, as estimated from their usage. */
 struct instance_size work_needs(const struct service_spec *spec, const struct metric_value *figures,
                                 uint32_t n);
 

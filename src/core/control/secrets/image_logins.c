@@ -40,7 +40,7 @@ void image_logins_assign(const struct catalog *c, const struct turn *t, const st
         (is->container.login.len ||
          image_rows_find(c, t, image_reference_of(&is->container, mem), &row, mem)))
         next->login = arena_bytes(mem, is->container.login);
-    /* A batch's step has no payload and no rights: its login was chosen for the submitter. */
+    /* A batch step has no payload or permissions. Its login was already chosen for the submitter. */
     else if (in && in->payload.len)
         next->login = image_logins_choose(t, in, spec->name, next->image, mem);
 }

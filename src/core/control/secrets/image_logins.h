@@ -1,13 +1,13 @@
 #ifndef KITH_CONTROL_IMAGE_LOGINS_H
 #define KITH_CONTROL_IMAGE_LOGINS_H
 /*
- * Chooses the registry login (core/wire/registry_login.h) for an image: of those that the caller may read, the one with
- * the longest prefix of the service's name. Hosts store an image under its login, so a team without it cannot run their
- * copy.
+ * Chooses the registry login (core/wire/registry_login.h) for an image: among the logins that the caller may read, the
+ * one that matches the longest prefix of the service's name. Hosts cache an image under its login, so a team without
+ * that login cannot run the cached copy.
  */
 #include "core/control/common/context.h"
 
-/* The name of the secret, in mem; empty: there is none. `in` may be NULL: the cluster itself asks. */
+/* Returns the secret's name, in `mem`; empty if there is none. `in` is NULL for internal requests. */
 struct bytes image_logins_choose(const struct turn *t, const struct incoming *in,
                                  struct bytes service, struct bytes image, struct arena *mem);
 

@@ -4,8 +4,8 @@
 #include <stddef.h>
 #include <string.h>
 
-/* Boxes that are looked at on the way from a retired key to a held one. Secrets are sealed to the newest key within
- * seconds, so only what was set behind a cut, or comes out of a backup, has a way to go. */
+/* Limits the boxes visited between a retired key and a held one. Secrets are resealed to the newest key within
+ * seconds, so only those set during a partition or restored from a backup need a chain. */
 #define STEPS_MAX 1024u
 
 static_assert(sizeof(struct keyring_place) == 65, "it is the key of a row as it lies in memory");
@@ -22,7 +22,7 @@ struct bytes keyring_row_key(const struct keyring_place *place)
     return bytes_of(place, sizeof(*place));
 }
 
-/* Neither struct has lists, so nothing that is decoded lies in the arena. */
+/* Neither row type has lists, so the result does not point into the temporary arena. */
 static bool decode(void *ret, const struct wire_struct *type, struct bytes value)
 {
     struct arena mem = {0};
@@ -62,7 +62,7 @@ bool keyring_is_held(const struct state *s, const struct key32 *key, const struc
     return state_look(s, TABLE_ID_SEALING_KEY, keyring_row_key(&place), &row);
 }
 
-/* `ret` may be `with`. */
+/* `ret` may alias `with`. */
 static bool open_box(struct curve_pair *ret, const struct keyring_box *b,
                      const struct curve_pair *with)
 {

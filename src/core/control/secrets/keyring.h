@@ -13,13 +13,13 @@
 
 enum keyring_holder { KEYRING_HOST = 'h', KEYRING_LATER_KEY = 'k' };
 
-/* The key of a row. */
+/* The row key of a box, which contains the sealing key `key` encrypted for the recipient `to`. */
 struct keyring_place {
     uint8_t holder; /* enum keyring_holder */
     struct key32 key, to;
 };
 
-/* Which sealing key, without its secret half. A zeroed one is none, and comes before all. */
+/* The public identity of a sealing key. The zero value means none, and sorts first. */
 struct sealing_key {
     uint64_t generation;
     struct key32 public_key;
@@ -31,24 +31,25 @@ struct keyring_box {
     struct bytes box;
 };
 
-/* Keys that were made apart may have one generation: then their bytes decide. */
+/* Orders by generation. Keys created concurrently may share one, so the public key breaks ties. */
 bool keyring_is_before(const struct sealing_key *a, const struct sealing_key *b);
 
 struct bytes keyring_row_key(const struct keyring_place *place);
-/* The boxes for hosts, as state_walk() has it: *row is zeroed at first. */
+/* Iterates over the boxes for hosts. As with state_walk(), zero *row first. */
 bool keyring_walk(const struct state *s, struct row *row, struct keyring_box *ret);
 bool keyring_is_held(const struct state *s, const struct key32 *key, const struct key32 *host);
 
-/* The secret half of a sealing key, by this host's own box or by later keys. False: neither leads to it. */
+/* Recovers a sealing key's private key, from this host's own box or through a chain of later keys. Returns false if
+ * neither works. */
 bool keyring_open(struct curve_pair *ret, const struct state *s, const struct curve_pair *own,
                   const struct key32 *key);
-/* The same by later keys alone. */
+/* Like keyring_open(), but only through later keys. */
 bool keyring_open_retired(struct curve_pair *ret, const struct state *s,
                           const struct curve_pair *own, const struct key32 *key);
 
-/* A secret's row; it points into the state. False: there is none. */
+/* Decodes a secret's row, which borrows from the state. Returns false if there is none. */
 bool keyring_secret(struct secret_row *ret, const struct state *s, struct bytes name);
-/* The key of its value. False: it is not sealed to this host. */
+/* Decrypts the key of a secret's value. Returns false if this host cannot open it. */
 bool keyring_value_key(struct key32 *ret, const struct state *s, const struct curve_pair *own,
                        const struct secret_row *secret);
 

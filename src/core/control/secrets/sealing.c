@@ -3,17 +3,18 @@
 #include <string.h>
 
 #define GENERATION_MAX                                                                             \
-    ((UINT64_C(1) << 48) - 1) /* as in proto/secret.toml; no honest count gets there */
+    ((UINT64_C(1) << 48) -                                                                         \
+     1) /* The limit in proto/secret.toml. Normal operation never reaches it. */
 
-/* One look at what is to be done, which does it or only counts. */
+/* One pass over the pending work. It does the work if `apply` is set, and otherwise only counts it. */
 struct pass {
     const struct context *c;
     struct turn *t;
     bool acts;
-    struct sealing_key latest; /* that this host holds; zero: none */
-    struct curve_pair pair;    /* of that */
-    uint64_t generation;       /* the highest of anybody */
-    bool exposed;              /* a host that is gone holds `latest` */
+    struct sealing_key latest; /* the newest key that this host holds; zero if none */
+    struct curve_pair pair;    /* key pair of `latest` */
+    uint64_t generation;       /* the highest generation that any host holds */
+    bool exposed;              /* a revoked or forgotten host holds `latest` */
     uint32_t rank;             /* live holders with a lower id */
     uint32_t undone, boxes;
 };
@@ -41,7 +42,7 @@ static bool any_secret(const struct state *state)
 void sealing_row(struct sealing *s, struct context *c, const struct turn *t, const struct row *row)
 {
     if (row->table == TABLE_ID_SECRET || row->table == TABLE_ID_SEALING_KEY)
-        c->dirty = true; /* an instance may wait for it */
+        c->dirty = true; /* an instance may be waiting for this secret */
     else if (row->table != TABLE_ID_ADMISSION && row->table != TABLE_ID_MEMBER &&
              row->table != TABLE_ID_VERDICT)
         return;
@@ -54,7 +55,7 @@ void sealing_row(struct sealing *s, struct context *c, const struct turn *t, con
 /* ---- hosts ---- */
 
 enum standing {
-    STANDING_NONE, /* no host, or its rows have not come yet */
+    STANDING_NONE, /* this host, not a host at all, or its rows have not arrived */
     STANDING_MEMBER,
     STANDING_GONE,
 };
@@ -126,7 +127,7 @@ static struct pass begin(const struct context *c, struct turn *t)
 
 /* ---- boxes ---- */
 
-/* Counts a piece of work. True: it is to be done now. */
+/* Returns true if one unit of work may be done now. Otherwise counts it as pending. */
 static bool takes_on(struct pass *p)
 {
     if (p->acts && p->boxes++ < SEALING_BOXES)
@@ -154,7 +155,7 @@ static int put_box(const struct pass *p, enum keyring_holder holder, const struc
     return r;
 }
 
-/* The machine has no randomness that is fit for keys: it comes of this host's secret and an id that never repeats. */
+/* The state machine has no cryptographic randomness, so the key is derived from this host's secret and a unique id. */
 static int make_key(struct pass *p)
 {
     const struct curve_pair *own = &p->c->own_key;
@@ -179,7 +180,8 @@ static int make_key(struct pass *p)
     return r;
 }
 
-/* This host's boxes of earlier keys. Each host sees to its own. */
+/* Replaces this host's boxes of earlier keys with boxes sealed to a later key. Each host does this for its own
+ * boxes. */
 static void retire_own(const struct pass *p)
 {
     const struct curve_pair *own = &p->c->own_key;
@@ -212,8 +214,8 @@ static void give_to_members(struct pass *p)
     }
 }
 
-/* Only of retired keys that this host can open. The box of a later key tells its holders that it has to be replaced,
- * and that of a key which was made behind a cut may be the last one. */
+/* Deletes the boxes of removed hosts, but only for retired keys that this host can open. A box of a later key shows
+ * its holders that they must rotate it, and a box of a key created during a partition may be the last copy. */
 static void take_from_gone(struct pass *p)
 {
     const struct member *m;
@@ -266,7 +268,7 @@ static void seal_again(struct pass *p)
     keys_wipe(&key, sizeof(key));
 }
 
-/* Secrets come last, when every member holds the key that they are sealed to then. */
+/* Secrets are resealed last, once every member holds the new key. */
 static void go_through(struct pass *p, bool acts)
 {
     p->acts = acts;
@@ -280,7 +282,7 @@ static void go_through(struct pass *p, bool acts)
     seal_again(p);
 }
 
-/* Returns when to look again; 0: when something has changed. */
+/* Returns the time of the next pass, or 0 to wait for a change. */
 static kith_time look(struct sealing *s, struct pass *p)
 {
     kith_time now_us = p->t->now_us;
@@ -297,7 +299,7 @@ static kith_time look(struct sealing *s, struct pass *p)
         go_through(p, /* acts= */ true);
         retire_own(p);
     }
-    if (p->undone) /* what was written is a change, and brings the next look sooner */
+    if (p->undone) /* any row written above triggers an earlier pass */
         return now_us + SEALING_TURN;
     s->since_us = 0;
     return 0;
@@ -316,7 +318,8 @@ kith_time sealing_settle(struct sealing *s, const struct context *c, struct turn
     return s->at_us ? s->at_us : KITH_NEVER;
 }
 
-/* Later than what is held, and than what was set earlier on the other side of a cut. */
+/* A version above the stored one. It follows the wall clock, so that it also beats earlier writes across a
+ * partition. */
 static uint64_t next_major(const struct turn *t, struct bytes name)
 {
     uint64_t held = state_major(t->state, TABLE_ID_SECRET, name);

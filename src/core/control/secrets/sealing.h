@@ -22,34 +22,35 @@
 #include "core/control/common/context.h"
 #include "core/control/secrets/keyring.h"
 
-#define SEALING_DELAY (100 * KITH_MS) /* rows that belong together have come by then */
+#define SEALING_DELAY (100 * KITH_MS) /* lets related rows arrive first */
 #define SEALING_TURN  (3 * KITH_SEC)
-#define SEALING_BOXES 128u /* made in one step: about 20 ms, in which the peer hears nobody */
-/* How long a retired key can be opened by the one after it. */
+#define SEALING_BOXES 128u /* blocks the state machine for about 20 ms */
+/* How long a retired key can be opened with its successor. */
 #define SEALING_RETIRED (90 * 24 * KITH_HOUR)
 
 struct sealing {
-    kith_time at_us;    /* when to look; 0: nothing has changed */
-    kith_time since_us; /* since when something is to be done; 0: nothing is */
+    kith_time at_us;    /* time of the next pass; 0 if nothing has changed */
+    kith_time since_us; /* since when work is pending; 0 if none is */
     bool insecure;
 };
 
 /* Sets the context's own key. */
 void sealing_start(struct sealing *s, struct context *c, const struct turn *t,
                    const struct event_start *start);
-/* Any row that has changed. */
+/* Call for every changed row. */
 void sealing_row(struct sealing *s, struct context *c, const struct turn *t, const struct row *row);
-/* Returns when it is to be called again. */
+/* Runs a pass if one is due. Returns the next deadline. */
 kith_time sealing_settle(struct sealing *s, const struct context *c, struct turn *t);
 
-/* Writes a secret, with the key of its value sealed to a sealing key that no former host holds. That is made, and given
- * to the members, if need be. Of `secret` the value and who set it when are taken. 0, or as state_put(). */
+/* Writes a secret, with `value_key` sealed to a sealing key that no removed host holds. Creates and distributes that
+ * key if necessary. Uses the `value`, `set_by` and `set_ms` of `secret`. Returns 0 or an error of state_put(). */
 int sealing_put(const struct context *c, struct turn *t, struct bytes name,
                 struct secret_row secret, const struct key32 *value_key);
-/* Opens a secret's value into mem. Returns NULL, or the end of a sentence that says why it cannot be opened. */
+/* Decrypts a secret's value into `mem`. Returns NULL, or an error such as "is not set" that follows the secret's
+ * name. */
 const char *sealing_open(struct bytes *ret, const struct context *c, const struct state *state,
                          struct bytes name, struct arena *mem);
-/* As state_delete(). */
+/* Returns the result of state_delete(). */
 int sealing_delete(struct turn *t, struct bytes name);
 
 #endif

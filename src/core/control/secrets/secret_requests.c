@@ -5,7 +5,7 @@
 #include "core/control/common/reply.h"
 #include "lib/base/name_syntax.h"
 
-#define NAMED_MAX 3 /* services that a message names */
+#define NAMED_MAX 3 /* services listed in one message */
 
 struct users {
     struct bytes names[SECRET_INFO_SERVICES_MAX_ITEMS];
@@ -45,7 +45,7 @@ static void print_users(struct buf *out, const struct users *u)
 
 /* ---- list ---- */
 
-/* Nearly all secrets are sealed to one key, so the last count is kept. */
+/* Caches the last count, since nearly all secrets are sealed to the same key. */
 struct holders {
     struct key32 key;
     uint32_t n;
@@ -75,7 +75,7 @@ static uint32_t count_secrets(const struct turn *t)
     uint32_t n = 0;
 
     for (struct row row = {0}; state_walk(t->state, TABLE_ID_SECRET, &row);)
-        n += label_ok(row.key); /* the others are Kith's own */
+        n += label_ok(row.key); /* other names are internal secrets */
     return n;
 }
 
@@ -127,7 +127,7 @@ static void answer(struct turn *t, const struct incoming *in, int written, const
     buf_deinit(&out);
 }
 
-/* NULL: nothing. */
+/* Returns an error message, or NULL if the secret may be set. */
 static const char *why_not_set(const struct context *c, const struct turn *t, struct bytes name)
 {
     if (!label_ok(name))

@@ -5,7 +5,7 @@
  */
 #include "core/control/secrets/sealing.h"
 
-/* get_secrets, put_secret or drop_secret, of somebody who may. */
+/* Handles an authorized get_secrets, put_secret or drop_secret. */
 void secret_request(const struct sealing *s, const struct context *c, struct turn *t,
                     const struct incoming *in);
 
