@@ -105,7 +105,7 @@ static bool is_url(struct bytes text)
     return bytes_starts(text, bytes_str("http://")) || bytes_starts(text, bytes_str("https://"));
 }
 
-/* NAME@HOST, of letters that need no quoting. */
+/* Accepts NAME@HOST, made of characters that need no quoting. */
 static bool is_mail(struct bytes text)
 {
     size_t ats = 0;
@@ -252,7 +252,7 @@ static void write_rule(struct buf *out, const struct alert_rule *r)
         buf_str(out, "    off: true\n");
 }
 
-/* Of a webhook the host alone is known here, which stands there for people. */
+/* The list has only the host of a receiver's URL, so that is written as a YAML comment. */
 static void write_receiver(struct buf *out, const struct alert_receiver *r)
 {
     buf_str(out, "  - {name: ");

@@ -20,12 +20,12 @@
 #include "formats/spec/errors.h"
 #include "lib/base/buf.h"
 
-/* The result, and all that it points to, lives in `mem`. 0, or SPEC_BAD with the reasons in `errors`, or negative when
- * the parser could not be made. */
+/* The result is allocated in `mem`. Returns 0, SPEC_BAD with the reasons in `errors`, or a negative value if the
+ * parser could not be created. */
 int alert_file_read(struct alert_rules *ret, struct bytes text, struct arena *mem,
                     struct spec_errors *errors);
 
-/* The other way round: what was put, as a peer tells it. */
+/* Writes the rules and receivers that a daemon listed as an alert rule file. */
 void alert_file_write(struct buf *out, const struct alert_rule_list *list);
 
 #endif

@@ -12,7 +12,7 @@
 #define FOR_MAX (7 * 24 * KITH_HOUR)
 #define ODD     "odd "
 
-/* The first of a name is what the name alone means. */
+/* A short name such as `cpu` refers to the first series here that ends with it. */
 static const struct {
     const char *series;
     enum figure_unit unit;
@@ -84,7 +84,7 @@ static const struct {
 };
 #define KNOWN (sizeof(known) / sizeof(known[0]))
 
-/* The history does not have these: nobody knows what they are usually like. */
+/* The history does not record these series, so anomaly detection has no baseline for them. */
 static const char *const not_kept[] = {
     "host/disk_full_in",         "kith/unstored",           "kith/clock_off",
     "kith/certificate_left",     "kith/mesh_out",           "kith/ingress_certificate_bad",
@@ -96,7 +96,7 @@ static const char *const not_kept[] = {
     "service/*/backup_age",      "service/*/backup_failed", "service/*/backup_overdue",
     "volume/*/copy_age",         "volume/*/degraded",       "volume/*/unavailable"};
 
-/* ---- words ---- */
+/* ---- tokens ---- */
 
 static bool is_blank(uint8_t c)
 {
@@ -108,7 +108,7 @@ static struct bytes trim(struct bytes b)
     return ascii_trim(b, " \t\n\r");
 }
 
-/* What stands in front of the last ` for `, and behind it. */
+/* Splits at the last ` for `: *text keeps the part before it, and *ret_for gets the part after it. */
 static bool split_for(struct bytes *text, struct bytes *ret_for)
 {
     for (size_t i = text->len; i-- > 0;) {
@@ -124,7 +124,7 @@ static bool split_for(struct bytes *text, struct bytes *ret_for)
     return false;
 }
 
-/* ---- the figure ---- */
+/* ---- the metric ---- */
 
 static const char *name_of(size_t i)
 {
@@ -140,7 +140,7 @@ static unsigned parts(struct bytes series)
     return n;
 }
 
-/* The same kind of thing, as many parts, the same figure: whatever stands between. */
+/* True if `series` has the same first part, last part and number of parts as known_metrics[i]. */
 static bool is_of_kind(struct bytes series, size_t i)
 {
     struct bytes pattern = bytes_str(known[i].series), figure = bytes_str(name_of(i));
@@ -194,7 +194,7 @@ static const char *read_value(struct bytes text, struct alert_rule *ret)
     case FIGURE_UNIT_PERCENT:
         return units_millis(without_end(text, "%"), &ret->value) ? "write a percentage, such as 5 %"
                                                                  : NULL;
-    case FIGURE_UNIT_MS: /* in thousandths */
+    case FIGURE_UNIT_MS: /* the value is in thousandths of a millisecond */
         if (units_duration_us(text, &us) || us < 0)
             return "write a duration, such as 200ms or 3d";
         ret->value = (uint64_t)us;
@@ -210,7 +210,7 @@ static const char *read_value(struct bytes text, struct alert_rule *ret)
     return units_millis(without_end(text, "/s"), &ret->value) ? "write a number, such as 3" : NULL;
 }
 
-/* ---- odd FIGURE ---- */
+/* ---- anomaly conditions: odd METRIC ---- */
 
 static bool is_kept(struct bytes series)
 {
@@ -221,7 +221,7 @@ static bool is_kept(struct bytes series)
     return true;
 }
 
-/* It is a figure of its own, above 0 while that one is odd. */
+/* The condition becomes a test of a derived series, which is above 0 while the metric is anomalous. */
 static const char *read_odd(struct bytes text, struct alert_rule *ret, struct arena *mem)
 {
     const char *wrong = read_figure(text, ret, mem);

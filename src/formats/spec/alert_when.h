@@ -15,7 +15,8 @@
 #include "core/wire/gen/alert.h"
 #include "lib/base/arena.h"
 
-/* Fills in series, below, value, unit, for_ms and when. NULL, or what to write instead; in mem. */
+/* Sets series, below, value, unit, for_ms and when. Returns NULL, or an error message that is static or allocated in
+ * `mem`. */
 const char *alert_when_read(struct bytes text, struct alert_rule *ret, struct arena *mem);
 
 #endif

@@ -8,7 +8,7 @@
 #define DEADLINE_MAX_MS (UINT64_C(7) * 24 * 3600 * 1000)
 #define AFTER_MAX       BATCH_STEP_AFTER_MAX_ITEMS
 
-/* A command as it is written. */
+/* One item of `commands`. */
 struct written {
     const struct yaml_node *node, *apply;
     struct bytes name, expect, undo, path;
@@ -138,7 +138,7 @@ static const uint32_t verbs = KIND(APPLY) | KIND(SCALE) | KIND(START) | KIND(STO
                               KIND(ROLLBACK) | KIND(RENAME) | KIND(RM) | KIND(DRAIN) |
                               KIND(UNDRAIN) | KIND(UNDO);
 
-/* Keys that go with some verbs only. */
+/* Keys that are valid only with some commands. */
 static const struct {
     const char *key;
     uint32_t verbs;
@@ -150,7 +150,7 @@ static const struct {
                {"purge", KIND(RM), false},
                {"expect", ~(KIND(DRAIN) | KIND(UNDRAIN) | KIND(UNDO)), false}};
 
-/* False: it has none, or several. */
+/* Sets the command's kind. Reports an error and returns false unless exactly one key names a kind. */
 static bool find_verb(struct schema_context *c, struct written *w)
 {
     uint32_t found = 0;
@@ -238,7 +238,7 @@ static void read_command(struct schema_context *c, struct written *w)
         spec_error(c->errors, w->node->at, "apply: write the path of a service file, or a service");
 }
 
-/* ---- what depends on what ---- */
+/* ---- dependencies ---- */
 
 static void refuse_after(struct schema_context *c, const struct written *all, uint32_t n,
                          const struct written *w, struct bytes name)
@@ -254,7 +254,7 @@ static void refuse_after(struct schema_context *c, const struct written *all, ui
                near && *near ? "; did you mean " : "", near ? near : "", near && *near ? "?" : "");
 }
 
-/* Each is the name of a command of the batch, or the id of another one. */
+/* Each item of `after` is the name of a command in this batch, or the ID of a command outside it. */
 static void read_after(struct schema_context *c, const struct written *all, uint32_t n,
                        const struct name_index *names, struct written *w)
 {
@@ -277,7 +277,7 @@ static void read_after(struct schema_context *c, const struct written *all, uint
     }
 }
 
-/* One that it waits for and that is not listed yet; n: none. */
+/* Returns the index of a dependency of `w` that is not yet in the sorted output, or n if there is none. */
 static uint32_t waits_for(const struct written *all, uint32_t n, const struct written *w)
 {
     for (uint32_t k = 0; k < w->step.after_n; k++) {
@@ -287,7 +287,7 @@ static uint32_t waits_for(const struct written *all, uint32_t n, const struct wr
     return n;
 }
 
-/* Each that is left waits for another one, so whoever follows them gets into a circle. */
+/* Every unsorted command depends on another unsorted one, so following n dependencies ends inside a cycle. */
 static void refuse_circle(struct schema_context *c, const struct written *all, uint32_t n)
 {
     struct buf names = {0};

@@ -21,15 +21,15 @@
 
 struct batch_file {
     struct submit_batch batch;
-    struct batch_step *steps; /* those of `batch` */
-    const struct bytes *
-        paths; /* for each step: the service file that its specs are yet to be read from, or empty */
+    struct batch_step *steps; /* the same array as batch.steps, but writable */
+    /* For each step: the service file from which the caller must read its specs, or empty. */
+    const struct bytes *paths;
 };
 
-/* A spec_reader for a struct batch_file, all of which lives in `mem`. */
+/* A spec_reader for struct batch_file. The result is allocated in `mem`. */
 int batch_file_read(void *ret, struct bytes text, struct arena *mem, struct spec_errors *errors);
 
-/* What a command can expect of its service: a version, or `none`. False: it is neither. */
+/* Parses the service version that a step expects: a ULID, or `none`. Returns false for other text. */
 bool batch_file_expect(struct batch_step *step, struct bytes text);
 
 #endif

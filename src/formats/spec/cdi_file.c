@@ -17,7 +17,7 @@ struct reading {
 
 /* ---- values ---- */
 
-/* NULL if it is absent, null or, with an error, of another kind. */
+/* Returns NULL if the key is absent or null. A value of the wrong kind also gives NULL, and is reported. */
 static const struct yaml_node *get(const struct reading *r, const struct yaml_node *map,
                                    const char *key, enum yaml_kind kind)
 {

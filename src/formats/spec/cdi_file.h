@@ -15,17 +15,18 @@ struct cdi_device {
 };
 
 struct cdi_file {
-    struct bytes kind;        /* VENDOR/CLASS */
-    struct cdi_device common; /* for a container with any of the devices; it has no name */
+    struct bytes kind; /* VENDOR/CLASS */
+    /* Edits for any container that uses one of the devices; has no name. */
+    struct cdi_device common;
     const struct cdi_device *devices;
     uint32_t devices_n;
 };
 
-/* 0, or SPEC_BAD: the errors say why. What *ret points to lies in mem. */
+/* Returns 0, or SPEC_BAD with the reasons in `errors`. The result is allocated in `mem`. */
 int cdi_file_read(struct cdi_file *ret, struct bytes text, struct arena *mem,
                   struct spec_errors *errors);
 
-/* By its full name, VENDOR/CLASS=NAME; NULL: the file does not have it. */
+/* Finds a device by its full name, VENDOR/CLASS=NAME. Returns NULL if the file does not have it. */
 const struct cdi_device *cdi_file_find(const struct cdi_file *file, struct bytes name);
 
 /* Appends `more` to *all, in mem. The result may exceed the bounds of the struct. */

@@ -10,13 +10,14 @@
 #define FIELD(name) .offset = offsetof(struct config, name)
 #define LIST(name)  FIELD(name), .offset_n = offsetof(struct config, name##_n)
 
-/* A path, as the kernel bounds it; an address is shorter. */
+/* The kernel's limit for a path. */
 #define PATH_BYTES 4096
 #define ADDR_BYTES 256
-/* The others of a daemon's ports lie up to 4 above. */
+/* A daemon uses ports up to the base plus 4. */
 #define PORT_BASE_MAX 65531
 
-/* One text, which is added to those that are there, or a list of them; `list` is the key with the list's place. */
+/* Reads a list of strings, or one string that is appended to the current list. `list` is the key, with the offsets
+ * of the array and its count. */
 static void read_some(struct schema_context *c, struct schema_key list,
                       const struct yaml_node *node, struct config *config)
 {
@@ -62,7 +63,7 @@ READ_SOME(http_names)
 READ_SOME(dnses)
 READ_SOME(dns_forwards)
 
-/* As hosts are called, by their first name or their full one, and as people like to call them. */
+/* Accepts any name without control characters: a short host name, an FQDN or a nickname. */
 static void read_host_name(struct schema_context *c, const struct schema_key *key,
                            const struct yaml_node *node, void *field)
 {
@@ -82,7 +83,7 @@ static void read_host_name(struct schema_context *c, const struct schema_key *ke
         *(struct bytes *)field = node->text;
 }
 
-/* On or off; or a list of the ways in that are open besides, which means on. */
+/* Reads on or off, or a list of extra protocols, which implies on. */
 static void read_messages(struct schema_context *c, const struct schema_key *key,
                           const struct yaml_node *node, void *field)
 {
@@ -224,7 +225,7 @@ int config_read(struct config *ret, struct bytes text, struct arena *mem,
     return 0;
 }
 
-/* --tag K=V beside those that are there; the same K again has another value. */
+/* Adds --tag K=V to the current tags. A repeated K replaces the earlier value. */
 static void take_tag(struct schema_context *c, const struct schema_key *key, struct bytes value,
                      struct config *config)
 {
@@ -261,7 +262,7 @@ int config_take(struct config *ret, const char *name, struct bytes value, const 
     const struct schema_key *key = find_key(name);
     uint32_t before = errors->count;
 
-    assert(key); /* every flag is one */
+    assert(key); /* every flag is also a key */
     if (key->max != PATH_BYTES && !wire_text_ok(value))
         schema_refuse(&c, key, node.at, "this is not UTF-8");
     else if (key->type == SCHEMA_PAIRS)

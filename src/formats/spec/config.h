@@ -59,13 +59,14 @@
 #define CONFIG_MAX_SEEDS 64
 #define CONFIG_MAX_TAGS  32
 #define CONFIG_MAX_WAYS  5
-/* Of `fold`: below, each fold would write more than the log; above, the log is full before (daemon/store/store.h). */
+/* Bounds of `fold`. Below the minimum, each checkpoint would write more than the log does. Above the maximum, the
+ * log would fill up before the checkpoint (daemon/store/store.h). */
 #define CONFIG_MIN_FOLD          (UINT64_C(64) << 10)
 #define CONFIG_MAX_FOLD          (UINT64_C(64) << 20)
-#define CONFIG_MIN_RATE          1024 /* bytes a second */
+#define CONFIG_MIN_RATE          1024 /* bytes per second */
 #define CONFIG_MIN_IMAGE         (UINT64_C(1) << 20)
 #define CONFIG_MIN_BACK          KITH_SEC
-#define CONFIG_MAX_BACK          KITH_HOUR /* as member_row has it */
+#define CONFIG_MAX_BACK          KITH_HOUR /* the limit of member_row */
 #define CONFIG_MAX_HTTP          4
 #define CONFIG_MAX_HTTP_NAMES    16
 #define CONFIG_MAX_DNS           4
@@ -75,7 +76,7 @@
 enum config_history { CONFIG_HISTORY_UNSET, CONFIG_HISTORY_ON, CONFIG_HISTORY_OFF };
 enum config_profile { CONFIG_PROFILE_UNSET, CONFIG_PROFILE_LAN, CONFIG_PROFILE_WAN };
 
-struct config { /* what is not given is empty */
+struct config { /* unset keys are zero or empty */
     struct bytes data;
     struct bytes name;
     const struct bytes *binds; /* ADDR or URI; not checked here */
@@ -100,25 +101,26 @@ struct config { /* what is not given is empty */
     struct bytes devices;             /* NAME=COUNT[:MODEL] */
     struct bytes reserve, overcommit; /* cpu=N,memory=N,disk=N */
     bool insecure, messages;
-    const struct bytes *doors; /* of the message bus; not checked here */
+    const struct bytes *doors; /* extra protocols of the message bus; not checked here */
     uint32_t doors_n;
     uint32_t port_base;                 /* 0: not given */
     struct bytes ports;                 /* LOW-HIGH */
     struct bytes network_range;         /* not checked here */
     uint32_t network_port, network_mtu; /* 0: not given */
-    struct bytes user;                  /* of services that name none */
-    struct bytes lookup;                /* path of a folder */
-    struct bytes lookup_group;          /* of users */
-    const struct bytes *https;          /* ADDR:PORT, or none; not checked here */
+    struct bytes user;                  /* default user of services */
+    struct bytes lookup;                /* path of a directory */
+    struct bytes lookup_group;          /* a Unix group */
+    const struct bytes *https; /* the `http` addresses: ADDR:PORT, or none; not checked here */
     uint32_t https_n;
     const struct bytes *http_names; /* not checked here */
     uint32_t http_names_n;
     struct bytes datacenter; /* not checked here */
     bool check_scripts, check_other_hosts;
-    struct bytes http_log; /* path of a file, as the next two */
+    struct bytes http_log; /* path of a file, like the next two */
     struct bytes http_cert, http_key;
-    struct bytes ingress, ingress_cert; /* ADDR:PORT, with commas, not checked here; path */
-    const struct bytes *dnses; /* ADDR:PORT, or none; not checked here, as the others of DNS */
+    /* A comma-separated list of ADDR:PORT (not checked here), and a path. */
+    struct bytes ingress, ingress_cert;
+    const struct bytes *dnses; /* ADDR:PORT, or none. No DNS setting is checked here. */
     uint32_t dnses_n;
     const struct bytes *dns_forwards; /* ADDR[:PORT] */
     uint32_t dns_forwards_n;
@@ -127,17 +129,17 @@ struct config { /* what is not given is empty */
     struct bytes log_level; /* debug, info, warn or error; not checked here */
 };
 
-/* The result, and all that it points to, lives in `mem`. 0, or SPEC_BAD with the reasons in `errors`,
- * or negative when the parser could not be made. */
+/* The result is allocated in `mem`. Returns 0, SPEC_BAD with the reasons in `errors`, or a negative value if the
+ * parser could not be created. */
 int config_read(struct config *ret, struct bytes text, struct arena *mem,
                 struct spec_errors *errors);
 
-/* How a key is written, "data: /var/lib/kith", perhaps with what else there is behind a comma; NULL: there is no such
- * key. */
+/* Returns an example of the key, such as "data: /var/lib/kith". Alternatives may follow after a comma. Returns NULL
+ * for an unknown key. */
 const char *config_example(const char *key);
 
-/* What a flag says, --KEY VALUE, is taken and refused as in the file: 0, or SPEC_BAD. Lists and tags grow by it.
- * `wanted` is what messages say to write instead. */
+/* Applies the flag --KEY VALUE, with the same validation as in the file. Lists and tags are appended to. `wanted` is
+ * the expected form, for error messages. Returns 0 or SPEC_BAD. */
 int config_take(struct config *ret, const char *key, struct bytes value, const char *wanted,
                 struct arena *mem, struct spec_errors *errors);
 

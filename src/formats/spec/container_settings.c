@@ -20,7 +20,7 @@ static void read_signed(struct schema_context *c, const struct schema_key *key,
     bool negative = node->text.len > 0 && node->text.data[0] == '-';
     uint64_t size;
 
-    /* Of such a key `min` is the size of the lowest value. */
+    /* For signed keys, `min` is the magnitude of the lowest value. */
     if (units_whole(bytes_of(node->text.data + negative, node->text.len - negative), &size) ||
         size > (negative ? key->min : key->max))
         schema_refuse(c, key, node->at, "must be an integer from -%" PRIu64 " to %" PRIu64,
@@ -45,7 +45,8 @@ static void read_mode(struct schema_context *c, const struct schema_key *key,
         schema_refuse(c, key, node->at, "must have at most four octal digits");
 }
 
-/* The array for the items of a list or map; NULL: it is none, or too long, which was reported. */
+/* Allocates an array for the items of a list or map. Reports an error and returns NULL if the node has the wrong
+ * kind or too many items. */
 static void *items_of(struct schema_context *c, const struct schema_key *key,
                       const struct yaml_node *node, enum yaml_kind kind, size_t size)
 {
@@ -330,8 +331,8 @@ void container_settings_write(struct buf *out, const struct container_spec *cont
     buf_str(out, container->mounts_n ? "mounts:\n" : "");
     for (const struct mount_spec *m = container->mounts;
          m && m < container->mounts + container->mounts_n; m++) {
-        size_t rest =
-            MOUNT_KINDS + (m->kind == MOUNT_KIND_TMPFS); /* its first key is the mount point */
+        /* The key `tmpfs` already has the mount point, so skip `at`. */
+        size_t rest = MOUNT_KINDS + (m->kind == MOUNT_KIND_TMPFS);
 
         buf_str(out, "  - {");
         write_keys(out, &mount_keys[m->kind], 1, m);

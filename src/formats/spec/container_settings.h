@@ -11,13 +11,13 @@
 #include "core/wire/wire.h"
 #include "formats/spec/schema.h"
 
-extern const struct schema container_settings_schema; /* of struct container_spec */
+extern const struct schema container_settings_schema; /* fills a struct container_spec */
 
 /* `field` is the container_spec. */
 void container_settings_read_mounts(struct schema_context *c, const struct schema_key *key,
                                     const struct yaml_node *node, void *field);
 
-/* After all keys were read. `node` is the value of `container`, or NULL. */
+/* Call after all keys are read. `node` is the value of `container`, or NULL. */
 void container_settings_check(struct schema_context *c, const struct service_spec *spec,
                               const struct yaml_node *node);
 

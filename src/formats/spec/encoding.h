@@ -1,10 +1,10 @@
 #ifndef KITH_SPEC_ENCODING_H
 #define KITH_SPEC_ENCODING_H
-/* Text as editors and PowerShell save it. */
+/* Converts text with a byte-order mark, as some editors and PowerShell save it. */
 #include "lib/base/buf.h"
 
-/* What begins with a byte-order mark becomes UTF-8 without one: UTF-8 itself, and UTF-16 in either order. All else, and
- * UTF-16 that is broken, stays as it is, for its reader to say what is wrong. */
+/* Converts UTF-8 or UTF-16 (either byte order) with a byte-order mark to UTF-8 without one, in place. Other text and
+ * invalid UTF-16 stay unchanged, so that the parser reports any error. */
 void encoding_make_plain(struct buf *text);
 
 #endif

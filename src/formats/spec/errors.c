@@ -4,10 +4,10 @@
 #include <stdio.h>
 #include <string.h>
 
-/* A message is one sentence; what it quotes is cut to this. */
+/* A message is one sentence, but may quote long input. It is truncated to this size. */
 #define MESSAGE_BYTES 512
 
-/* Of a source line shown to people. */
+/* Longer source lines are not shown. */
 #define LINE_BYTES 160
 
 void spec_errors_init(struct spec_errors *e, const char *file, struct bytes text, struct arena *mem)
@@ -40,7 +40,7 @@ void spec_error(struct spec_errors *e, struct spec_at at, const char *format, ..
     e->list[place] = (struct spec_error){.at = at, .what = arena_str(e->mem, bytes_str(message))};
 }
 
-/* Line `number` without its end; empty when there is none. */
+/* Returns line `number` without its line ending, or empty if there is no such line. */
 static struct bytes line_of(struct bytes text, uint32_t number)
 {
     const uint8_t *at = text.data, *end = text.data + text.len;
@@ -58,7 +58,7 @@ static struct bytes line_of(struct bytes text, uint32_t number)
     return (struct bytes){0};
 }
 
-/* Blanks up to the column. Tabs stay tabs, and a character of several bytes counts once. */
+/* Pads with spaces up to the column. Tabs stay tabs, and a multi-byte character counts once. */
 static void put_caret(struct buf *out, struct bytes line, uint32_t column)
 {
     uint32_t at = 1;
@@ -78,7 +78,7 @@ static void put_source(struct buf *out, struct bytes line, struct spec_at at)
     if (!line.len || line.len > LINE_BYTES)
         return;
     buf_str(out, "    | ");
-    for (size_t i = 0; i < line.len; i++) /* no control characters to a terminal */
+    for (size_t i = 0; i < line.len; i++) /* keep control characters away from the terminal */
         buf_byte(out, line.data[i] < 0x20 && line.data[i] != '\t' ? '?' : line.data[i]);
     buf_byte(out, '\n');
     put_caret(out, line, at.column);

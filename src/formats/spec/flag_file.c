@@ -16,7 +16,7 @@ static void complain(struct schema_context *c, const struct yaml_node *node, con
         spec_error(c->errors, node->at, "%s", wrong);
 }
 
-/* Values are read after the table, when the flag's type is known. */
+/* A no-op reader: these keys are read after schema_read(), when the flag's type is known. */
 static void later(struct schema_context *c, const struct schema_key *key,
                   const struct yaml_node *node, void *field)
 {
@@ -77,7 +77,7 @@ static const struct schema_key rules_key = {.name = "rules",
                                             .example = "rules: [{users: [u17], value: true}]",
                                             .max_items = FLAG_SPEC_RULES_MAX_ITEMS};
 
-/* On the wire an empty list is no condition, so the rule would hold for everybody. */
+/* On the wire an empty list means no condition, so the rule would match everyone. */
 static void refuse_empty_lists(struct schema_context *c, const struct yaml_node *rule)
 {
     for (const struct yaml_node *item = rule->items; item; item = item->next) {
@@ -105,9 +105,9 @@ static void read_rules(struct schema_context *c, const struct yaml_node *list,
     spec->rules = rules;
 }
 
-/* ---- trials ---- */
+/* ---- rollouts and experiments ---- */
 
-/* A list of shares, or one. */
+/* Reads a list of percentages, or a single one. */
 static void read_steps(struct schema_context *c, const struct schema_key *key,
                        const struct yaml_node *node, void *field)
 {

@@ -7,7 +7,7 @@
 /* A spec_reader: `ret` is a struct put_flags. */
 int flag_file_read(void *ret, struct bytes text, struct arena *mem, struct spec_errors *errors);
 
-/* As a file that is read as the same flags. */
+/* Writes a file that flag_file_read() parses into the same flags. */
 void flag_file_write(struct buf *out, const struct flag_list *list);
 
 #endif

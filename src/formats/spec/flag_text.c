@@ -78,7 +78,7 @@ static bool read_bool(const char *text, uint64_t *ret)
     return false;
 }
 
-/* Keeps out what strtod() takes beside decimals: blanks, hexadecimal, inf and nan. */
+/* Used to reject the other input that strtod() accepts: whitespace, hexadecimal, inf and nan. */
 static bool has_only(const char *text, const char *these)
 {
     return *text && text[strspn(text, these)] == '\0';
@@ -101,7 +101,7 @@ static bool read_float(const char *text, double *ret)
     return has_only(text, "+-.eE0123456789") && !*end && isfinite(*ret);
 }
 
-/* The shortest that is read as the same, and never as an int. */
+/* Formats with the lowest precision that round-trips, and so that the text never parses as an int. */
 static const char *float_text(double real, struct arena *mem)
 {
     const char *text = "";
@@ -189,7 +189,7 @@ const char *flag_text_share(struct bytes text, uint32_t *ret_ppm)
     return NULL;
 }
 
-/* civil_read_time() takes February 30 for a day in March. */
+/* Needed because civil_read_time() accepts February 30 as a day in March. */
 static bool is_date(const char *text)
 {
     struct civil date = {strtol(text, NULL, 10), (uint32_t)strtoul(text + 5, NULL, 10),

@@ -56,7 +56,7 @@ static void read_steps(struct schema_context *c, const struct schema_key *key,
     flow->steps = steps;
 }
 
-/* It is read once the name is known, which may say the same. */
+/* Checks only the type. check_when() parses `when` later, because it defaults to the name. */
 static void expect_text(struct schema_context *c, const struct schema_key *key,
                         const struct yaml_node *node, void *field)
 {
@@ -102,7 +102,7 @@ static const struct schema_key flow_keys[] = {
 static const struct schema flow_schema = {"a workflow", "flows.", flow_keys,
                                           SCHEMA_COUNT(flow_keys)};
 
-/* One of the troubles, or "alert RULE". False: neither. */
+/* Parses a built-in condition or "alert RULE". Returns false for other text. */
 static bool read_when(struct bytes text, struct heal_flow *flow)
 {
     const size_t skip = sizeof(OF_RULE) - 1;

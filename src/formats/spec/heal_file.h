@@ -19,12 +19,12 @@
 #include "formats/spec/errors.h"
 #include "lib/base/buf.h"
 
-/* The result, and all that it points to, lives in `mem`. 0, or SPEC_BAD with the reasons in `errors`, or negative when
- * the parser could not be made. */
+/* The result is allocated in `mem`. Returns 0, SPEC_BAD with the reasons in `errors`, or a negative value if the
+ * parser could not be created. */
 int heal_file_read(struct heal_flows *ret, struct bytes text, struct arena *mem,
                    struct spec_errors *errors);
 
-/* The other way round: what was put, as a peer tells it. */
+/* Writes the workflows that a daemon listed as a workflow file. */
 void heal_file_write(struct buf *out, const struct heal_flow_list *list);
 
 #endif

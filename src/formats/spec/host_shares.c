@@ -42,7 +42,7 @@ static int read_devices(struct resources *ret, struct bytes text, struct arena *
     return 0;
 }
 
-/* One of the three; text is NAME=VALUE. False: it is none, or its value is not. */
+/* Parses cpu=VALUE, memory=VALUE or disk=VALUE. Returns false for another name or an invalid value. */
 static bool read_one(struct bytes text, struct resources *amount, bool factors)
 {
     static const char *const names[] = {"cpu=", "memory=", "disk="};
@@ -58,7 +58,7 @@ static bool read_one(struct bytes text, struct resources *amount, bool factors)
     return false;
 }
 
-/* NAME=VALUE,NAME=VALUE. False: *ret_bad is the part that is wrong. */
+/* Parses NAME=VALUE,NAME=VALUE. On failure, *ret_bad is the invalid part. */
 static bool read_amounts(struct bytes text, struct resources *ret, bool factors,
                          struct bytes *ret_bad)
 {
@@ -112,7 +112,7 @@ int host_shares_read(struct host_shares *ret, const struct config *c, struct are
     return 0;
 }
 
-/* A little stays: 0 would mean that it is not known. */
+/* Leaves at least 1, because a capacity of 0 means unknown. */
 static uint64_t without(uint64_t all, uint64_t reserved)
 {
     return all == 0 ? 0 : reserved < all ? all - reserved : 1;

@@ -16,17 +16,19 @@
 #include "lib/base/buf.h"
 
 struct host_shares {
-    struct resources devices; /* what is said of them; else zeroed */
+    struct resources devices; /* only the device fields are set */
     struct resources reserve;
     uint64_t cpu, memory,
-        disk; /* thousandths of what there is that may be claimed; disk 0: it is not counted */
+        /* Overcommit factors, in thousandths. If `disk` is 0, disk requests are not counted. */
+        disk;
 };
 
-/* 0, or 1 and *why says what is wrong. */
+/* Returns 0, or 1 with the error in *why. */
 int host_shares_read(struct host_shares *ret, const struct config *c, struct arena *mem,
                      struct buf *why);
 
-/* Takes what is reserved from a host's resources, in *capacity, and returns what may be claimed of the rest. */
+/* Subtracts the reserve from *capacity and adds the devices. Returns the total that services may request, including
+ * overcommit. */
 struct resources host_shares_apply(const struct host_shares *s, struct resources *capacity,
                                    uint64_t disk_bytes);
 

@@ -13,7 +13,7 @@ static bool is_beside(struct bytes program)
            (program.len > 3 && memcmp(program.data, "../", 3) == 0);
 }
 
-/* The absolute folder of the file; NULL: it cannot be told, programs stay as they are written. */
+/* Returns the absolute directory of the file, or NULL if realpath() fails. Paths then stay unchanged. */
 static const char *folder_of(const char *path, struct arena *mem)
 {
     char real[PATH_MAX];
@@ -24,7 +24,7 @@ static const char *folder_of(const char *path, struct arena *mem)
     return arena_str(mem, bytes_str(real));
 }
 
-/* A command line, if its program, which is argv[at], is beside the file. */
+/* If the program argv[at] is relative, replaces *argv by a copy with the absolute path. */
 static void resolve(const struct bytes **argv, uint32_t n, uint32_t at, const char *folder,
                     struct arena *mem)
 {
@@ -70,7 +70,7 @@ void beside_resolve(struct service_file *file, const char *path, struct arena *m
         if (s->container.mounts_n)
             resolve_mounts(&s->container, folder, mem);
         if (s->container.image.len > 0)
-            continue; /* its programs are beside nothing here */
+            continue; /* a container's programs are in its image */
         resolve(&s->argv, s->argv_n, functions_program(s), folder, mem);
         resolve(&s->check.argv, s->check.argv_n, 0, folder, mem);
         resolve(&s->before_start.argv, s->before_start.argv_n, 0, folder, mem);

@@ -7,8 +7,8 @@
  */
 #include "formats/spec/service_file.h"
 
-/* Replaces such programs in the specifications, and the local paths of mounts (client/deploy/upload.h). `path` is the
- * service file's; "-": the current directory. New lists and strings are in mem. */
+/* Makes the paths of such programs absolute, and also the local paths of mounts (client/deploy/upload.h). `path` is
+ * the service file; for "-" the current directory is used. New lists and strings are allocated in `mem`. */
 void beside_resolve(struct service_file *file, const char *path, struct arena *mem);
 
 #endif

@@ -143,7 +143,7 @@ int role_file_read(struct put_roles *ret, struct bytes text, struct arena *mem,
     return errors->count ? SPEC_BAD : 0;
 }
 
-/* ---- written ---- */
+/* ---- writing ---- */
 
 static void write_text(struct buf *out, const char *before, struct bytes text, const char *after)
 {

@@ -12,10 +12,10 @@
 #include "core/wire/gen/access.h"
 #include "formats/spec/errors.h"
 
-/* Fills in the roles of *ret, in mem. 0, or SPEC_BAD: the errors say why. */
+/* Sets the roles of *ret, allocated in `mem`. Returns 0, or SPEC_BAD with the reasons in `errors`. */
 int role_file_read(struct put_roles *ret, struct bytes text, struct arena *mem,
                    struct spec_errors *errors);
-/* As a document of such a file. */
+/* Writes the role as one document of a role file. */
 void role_file_write(struct buf *out, const struct role_row *role);
 
 #endif

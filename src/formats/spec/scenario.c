@@ -5,7 +5,7 @@
 
 #define TABLE(table) .keys = (table), .count = SCHEMA_COUNT(table)
 
-/* What a kind takes. */
+/* The parameters that a kind of fault requires. */
 enum {
     WHO = 1,
     TO = 2,
@@ -76,7 +76,7 @@ static void read_kind(struct schema_context *c, const struct schema_key *key,
     buf_deinit(&names);
 }
 
-/* 7, or 3..9. */
+/* Parses a number (7) or a range (3..9). */
 static bool read_range(struct bytes text, uint64_t *ret_first, uint64_t *ret_last)
 {
     struct bytes low = text, high = text;
@@ -137,7 +137,7 @@ static void read_peers(struct schema_context *c, const struct schema_key *key,
     peers->list_n = count;
 }
 
-/* What a value means depends on the kind, which may stand after it: see check_value(). */
+/* A no-op reader. The meaning of `value` depends on `kind`, which may follow it: see check_value(). */
 static void read_later(struct schema_context *c, const struct schema_key *key,
                        const struct yaml_node *node, void *field)
 {
@@ -201,7 +201,7 @@ static void check_value(struct schema_context *c, const struct yaml_node *map, u
                    kinds[fault->kind].name, example);
 }
 
-/* A kind has all that it takes, and nothing else. */
+/* Reports parameters that are missing or not allowed for the fault's kind. */
 static void check_takes(struct schema_context *c, const struct yaml_node *map,
                         const struct scenario_fault *fault)
 {
@@ -224,7 +224,7 @@ static void check_takes(struct schema_context *c, const struct yaml_node *map,
     }
 }
 
-/* ---- lists in the order of time ---- */
+/* ---- lists sorted by time ---- */
 
 static bool expect_list(struct schema_context *c, const struct schema_key *key,
                         const struct yaml_node *node)
@@ -369,7 +369,7 @@ static void check_group(const struct yaml_node *fault, const char *key, uint32_t
         check_number(item, peers, errors);
 }
 
-/* How many peers there are may stand after the faults, so this comes last. */
+/* Runs last, because `peers` may follow the faults in the file. */
 static void check_numbers(const struct yaml_node *document, uint32_t peers,
                           struct spec_errors *errors)
 {

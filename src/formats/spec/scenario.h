@@ -45,49 +45,53 @@
 #define SCENARIO_MAX_STEPS 1000
 
 enum scenario_kind {
-    SCENARIO_KILL,        /* who: the daemon dies, host and services live on */
+    SCENARIO_KILL,        /* who: the daemon dies; the host and its services keep running */
     SCENARIO_RESTART,     /* who: a daemon or host that is down starts */
-    SCENARIO_POWER,       /* who: the host is gone with all that runs there */
-    SCENARIO_PAUSE,       /* who: the daemon stands still ... */
-    SCENARIO_RESUME,      /* who: ... and goes on */
-    SCENARIO_LEAVE,       /* who: the daemon says goodbye and stops */
-    SCENARIO_CUT,         /* who, to: nothing passes between the two groups */
-    SCENARIO_CUT_ONE_WAY, /* who, to: nothing passes from who to to */
-    SCENARIO_LOSS,        /* who, value: share of packets lost, ppm ("30%") */
-    SCENARIO_LATENCY,     /* who, value: added to everything it sends, us ("50ms") */
+    SCENARIO_POWER,       /* who: the host loses power, which kills all its processes */
+    SCENARIO_PAUSE,       /* who: the daemon is suspended */
+    SCENARIO_RESUME,      /* who: a suspended daemon continues */
+    SCENARIO_LEAVE,       /* who: the daemon announces that it leaves, and stops */
+    SCENARIO_CUT,         /* who, to: partitions the two groups */
+    SCENARIO_CUT_ONE_WAY, /* who, to: drops all traffic from `who` to `to` */
+    SCENARIO_LOSS,        /* who, value: packet loss in ppm ("30%") */
+    SCENARIO_LATENCY,     /* who, value: extra delay of outbound traffic in us ("50ms") */
     SCENARIO_BREAK,       /* who: its connections are reset */
     SCENARIO_CLOCK,       /* who, value: its wall clock is stepped, us, may be negative ("-5s") */
     SCENARIO_DISK_SLOW,   /* who */
     SCENARIO_DISK_FULL,   /* who */
-    SCENARIO_EXIT,        /* who: one of its processes ends by itself */
+    SCENARIO_EXIT,        /* who: one of its processes exits */
     SCENARIO_SICK,        /* who: the checks of one of its processes fail */
-    SCENARIO_PORT_TAKEN,  /* who: somebody else holds a port */
-    SCENARIO_DEAF,        /* who: nothing reaches it, and what it sends arrives */
-    SCENARIO_DUMB,        /* who: everything reaches it, and nothing that it sends arrives */
-    SCENARIO_CLOSE_WAY, /* who, way: nothing comes or goes by what others connect to by tcp, ws or ipc */
-    SCENARIO_PAUSES, /* who, min, max: stands still and goes on, again and again, for times drawn between both */
-    SCENARIO_BOUNCE, /* who, value: each is killed, and starts again, at a moment within that time */
-    SCENARIO_FORGET, /* who: an operator at a host that considers it dead has it forgotten */
-    SCENARIO_FLOOD, /* who: 1,250 of its figures are too high from now on, and a rule makes alerts of them */
-    SCENARIO_WRITE, /* who: a client changes one record there, and its way to all others is measured */
-    SCENARIO_HEAL, /* all cuts, losses, delays, pauses and disk faults end */
+    SCENARIO_PORT_TAKEN,  /* who: a foreign process occupies a port */
+    SCENARIO_DEAF,        /* who: drops only inbound traffic */
+    SCENARIO_DUMB,        /* who: drops only outbound traffic */
+    SCENARIO_CLOSE_WAY,   /* who, way: blocks one transport (tcp, ws or ipc) in both directions */
+    /* Who, min, max: suspends and resumes repeatedly, for random durations in this range. */
+    SCENARIO_PAUSES,
+    /* Who, value: each daemon is killed and restarted at some point within this duration. */
+    SCENARIO_BOUNCE,
+    SCENARIO_FORGET, /* who: an operator forgets the peer, on a host that considers it dead */
+    /* Who: 1,250 of its metrics exceed the threshold of an alert rule from now on. */
+    SCENARIO_FLOOD,
+    /* Who: a client writes one record there, and its propagation to all peers is measured. */
+    SCENARIO_WRITE,
+    SCENARIO_HEAL, /* ends all partitions, packet loss, delays, pauses and disk faults */
     SCENARIO_KINDS
 };
 
-/* Both ends included. */
+/* An inclusive range of peer numbers. */
 struct scenario_range {
     uint32_t first, last;
 };
 
 struct scenario_peers {
     bool all;
-    uint32_t share_ppm; /* not 0: so many, drawn */
+    uint32_t share_ppm; /* if not 0: this fraction of the peers, chosen at random */
     const struct scenario_range *list;
     uint32_t list_n;
 };
 
 enum scenario_latency {
-    SCENARIO_LATENCY_DRAWN,     /* from the seed: a rack, a campus or several cities */
+    SCENARIO_LATENCY_DRAWN,     /* generated from the seed: a rack, a campus or several cities */
     SCENARIO_LATENCY_PLANETLAB, /* measured */
 };
 
@@ -112,13 +116,13 @@ struct scenario_apply {
 
 struct scenario {
     uint32_t peers; /* 0: not given */
-    uint32_t ways;  /* that each peer listens by: tcp, then ws, then ipc; 0: not given, tcp */
+    uint32_t ways;  /* number of transports, in the order tcp, ws, ipc; 0: tcp only */
     bool has_seed;
     uint64_t seed;
     kith_time until_us;                  /* 0: not given */
-    const struct scenario_fault *faults; /* by time, of equal times in the order of the file */
+    const struct scenario_fault *faults; /* sorted by time, then by position in the file */
     uint32_t faults_n;
-    const struct scenario_apply *applies; /* likewise */
+    const struct scenario_apply *applies; /* sorted like `faults` */
     uint32_t applies_n;
     bool warm, race;
     enum scenario_switch check, converge, services;
@@ -128,8 +132,8 @@ struct scenario {
 
 const char *scenario_kind_name(enum scenario_kind kind); /* as in the file: "cut_one_way" */
 
-/* The result, and all that it points to, lives in `mem`. 0, or SPEC_BAD with the reasons in `errors`,
- * or negative when the parser could not be made. */
+/* The result is allocated in `mem`. Returns 0, SPEC_BAD with the reasons in `errors`, or a negative value if the
+ * parser could not be created. */
 int scenario_read(struct scenario *ret, struct bytes text, struct arena *mem,
                   struct spec_errors *errors);
 

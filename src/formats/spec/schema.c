@@ -10,17 +10,17 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Most keys that a schema has; for the list that suggestions are picked from. */
+/* Limit of the keys that are considered for a "did you mean" suggestion. */
 #define MOST_KEYS 64
 
-/* What is quoted from the text in a message. */
+/* Limit of the input that an error message quotes. */
 #define QUOTE_BYTES 40
 #define QUOTE(b)    (int)((b).len < QUOTE_BYTES ? (b).len : QUOTE_BYTES), (const char *)(b).data
 
 typedef void value_reader(struct schema_context *c, const struct schema_key *key,
                           const struct yaml_node *node, void *ret);
 
-/* ---- messages ---- */
+/* ---- error messages ---- */
 
 void schema_refuse(struct schema_context *c, const struct schema_key *key, struct spec_at at,
                    const char *format, ...)
@@ -48,7 +48,7 @@ bool schema_expect(struct schema_context *c, const struct schema_key *key,
     return false;
 }
 
-/* In the largest unit that says it exactly. */
+/* Uses the largest unit that represents the value exactly. */
 static void print_time(struct buf *out, uint64_t us)
 {
     static const struct {
@@ -158,7 +158,7 @@ static void read_name(struct schema_context *c, const struct schema_key *key,
         *(struct bytes *)ret = node->text;
 }
 
-/* As YAML 1.1 has them, which many tools read. */
+/* The spellings of YAML 1.1, which many tools use. */
 static const char *const yes_or_no[2][9] = {
     {"false", "False", "FALSE", "no", "No", "NO", "off", "Off", "OFF"},
     {"true", "True", "TRUE", "yes", "Yes", "YES", "on", "On", "ON"}};
@@ -187,7 +187,8 @@ static void read_bool(struct schema_context *c, const struct schema_key *key,
                   QUOTE(node->text));
 }
 
-/* The number that `units` makes of the node, if it is one and within the key's bounds. */
+/* Parses the node with `parse`. Reports an error and returns false if the value is invalid or outside the key's
+ * bounds. */
 static bool number(struct schema_context *c, const struct schema_key *key,
                    const struct yaml_node *node, int (*units)(struct bytes, uint64_t *),
                    uint64_t *ret)
@@ -320,7 +321,7 @@ static bool fits(struct schema_context *c, const struct schema_key *key,
     return false;
 }
 
-/* Reads every item by `read` into an array of `item_size`, which goes into the list's fields. */
+/* Reads each item with `read` into a new array, and stores the array and its count in the struct at `ret`. */
 static void read_list(struct schema_context *c, const struct schema_key *key,
                       const struct yaml_node *node, value_reader *read, size_t item_size, void *ret)
 {
@@ -373,7 +374,7 @@ static void read_pairs(struct schema_context *c, const struct schema_key *key,
     memcpy((uint8_t *)ret + key->offset_n, &node->count, sizeof(node->count));
 }
 
-/* ---- maps by their schema ---- */
+/* ---- reading a map by its schema ---- */
 
 void schema_read_value(struct schema_context *c, const struct schema_key *key,
                        const struct yaml_node *node, void *ret)

@@ -10,8 +10,8 @@
 #include "formats/spec/yaml.h"
 
 enum schema_type {
-    SCHEMA_TEXT,         /* struct bytes, 1 to max bytes */
-    SCHEMA_NAME,         /* struct bytes, as schema_is_name() says */
+    SCHEMA_TEXT,         /* struct bytes, at most max bytes; not empty if min is set */
+    SCHEMA_NAME,         /* struct bytes, validated by schema_is_name() */
     SCHEMA_BOOL,         /* bool: true or false, yes or no, on or off */
     SCHEMA_U32,          /* uint32_t, min to max */
     SCHEMA_U64,          /* uint64_t, min to max */
@@ -20,20 +20,20 @@ enum schema_type {
     SCHEMA_SIZE,         /* uint64_t bytes */
     SCHEMA_MILLIS,       /* uint64_t: 0.5 is 500, and so is 500m */
     SCHEMA_CHOICE,       /* an enum, from `choices` */
-    SCHEMA_TEXTS,        /* const struct bytes *, and how many: a list of SCHEMA_TEXT */
-    SCHEMA_NAMES,        /* the same of SCHEMA_NAME, none twice */
-    SCHEMA_DURATIONS_MS, /* const uint32_t *, and how many */
-    SCHEMA_PAIRS,        /* const struct pair *, and how many: a map of any keys */
-    SCHEMA_MAP,          /* a nested struct, by `sub` */
-    SCHEMA_CUSTOM,       /* by `read` */
+    SCHEMA_TEXTS,        /* const struct bytes * and a count: a list of SCHEMA_TEXT */
+    SCHEMA_NAMES,        /* likewise a list of SCHEMA_NAME, without duplicates */
+    SCHEMA_DURATIONS_MS, /* const uint32_t * and a count */
+    SCHEMA_PAIRS,        /* const struct pair * and a count: a map with arbitrary keys */
+    SCHEMA_MAP,          /* a nested struct, described by `sub` */
+    SCHEMA_CUSTOM,       /* parsed by the `read` callback */
     SCHEMA_LATER,        /* known, and refused as not available yet */
 };
 
 struct schema_context {
-    struct arena *mem; /* what the structs point to; texts are copied there by yaml.h */
+    struct arena *mem; /* owns the results, including the strings from yaml_parse() */
     struct spec_errors *errors;
-    const char *prefix; /* of the map that is being read, set by schema_read() */
-    const char *wanted; /* what messages say to write instead; NULL: the key's example */
+    const char *prefix; /* key prefix of the current map, set by schema_read() */
+    const char *wanted; /* the form that errors suggest; NULL: the key's example */
 };
 
 struct schema_choice {
@@ -44,49 +44,50 @@ struct schema_choice {
 
 struct schema_key {
     const char *name;
-    const char *example; /* what to write instead, key and all: "count: 3" */
+    const char *example; /* suggested in errors, including the key: "count: 3" */
     enum schema_type type;
-    uint32_t max_items;                  /* of a list or of pairs */
-    size_t offset;                       /* of the field */
-    size_t offset_n;                     /* of a list's length, uint32_t */
-    uint64_t min;                        /* of numbers */
-    uint64_t max;                        /* of numbers; bytes of a text; 0: none */
+    uint32_t max_items;                  /* limit for lists and pairs */
+    size_t offset;                       /* offset of the field */
+    size_t offset_n;                     /* offset of a list's uint32_t count */
+    uint64_t min;                        /* minimum of a number */
+    uint64_t max;                        /* maximum number or string length; 0: no limit */
     const struct schema_choice *choices; /* ends with a NULL name */
-    const struct schema
-        *sub; /* SCHEMA_CUSTOM: of the maps that `read` accepts, for service_schema.h */
-    /* Reads `node` into `field`; reports what is wrong. */
+    /* For SCHEMA_MAP: the nested schema. For SCHEMA_CUSTOM: the schema of the maps that `read` accepts, used by
+     * service_schema.h. */
+    const struct schema *sub;
+    /* Reads `node` into `field`, and reports any errors. */
     void (*read)(struct schema_context *c, const struct schema_key *key,
                  const struct yaml_node *node, void *field);
     bool required;
-    bool named; /* SCHEMA_CUSTOM: it is a map from any names to those of `sub` */
+    bool named; /* SCHEMA_CUSTOM: maps arbitrary names to values of schema `sub` */
 };
 
 struct schema {
-    const char *what;   /* of messages: "a service" */
-    const char *prefix; /* of keys in messages: "check.", or "" */
+    const char *what;   /* name in error messages: "a service" */
+    const char *prefix; /* key prefix in error messages: "check.", or "" */
     const struct schema_key *keys;
     size_t count;
 };
 
 #define SCHEMA_COUNT(keys) (sizeof(keys) / sizeof(*(keys)))
 
-/* What the keys of a map say goes into the struct at `ret`; the others keep what is there. */
+/* Reads the map into the struct at `ret`. The fields of absent keys keep their values. */
 void schema_read(struct schema_context *c, const struct schema *schema, const struct yaml_node *map,
                  void *ret);
 
-/* For `read`: reports "KEY: WHAT; write EXAMPLE". */
+/* For `read` callbacks: reports "KEY: MESSAGE; write EXAMPLE". */
 void schema_refuse(struct schema_context *c, const struct schema_key *key, struct spec_at at,
                    const char *format, ...) __attribute__((format(printf, 4, 5), nonnull(4)));
 
-/* For `read`: a node of this kind? If not, that is reported. */
+/* For `read` callbacks: reports an error and returns false unless the node has this kind. */
 bool schema_expect(struct schema_context *c, const struct schema_key *key,
                    const struct yaml_node *node, enum yaml_kind kind);
 
-/* For `read`: one value of another key's type, as if it stood there. */
+/* For `read` callbacks: reads `node` as the value of `key` into the struct at `ret`. */
 void schema_read_value(struct schema_context *c, const struct schema_key *key,
                        const struct yaml_node *node, void *ret);
 
-/* One of the ways to say no: false, no, off. */
+/* True for the YAML spellings of false: false, no, off. */
 bool schema_is_no(struct bytes text);
 
 /* Lower case letters, digits and inner hyphens, 1 to 63 of them: a DNS label (RFC 1123), so that

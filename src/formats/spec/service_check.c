@@ -38,7 +38,8 @@ static bool is_among(struct bytes name, const struct bytes *list, uint32_t count
     return false;
 }
 
-/* ${slot.1.client}: another slot of the service, in a file, which is written anew when it changes. */
+/* ${slot.1.client} refers to another slot of the service. It is allowed only in files, which are rewritten when the
+ * value changes. */
 static void check_slot(struct schema_context *c, const struct service_spec *spec, struct bytes arg,
                        bool in_file, struct spec_at at)
 {
@@ -91,7 +92,7 @@ static void check_variable(struct schema_context *c, const struct service_spec *
         messages_check_variable(c, spec, v->arg, at);
     } else if (bytes_equal_str(v->name, "mesh") && v->arg.len &&
                memchr(v->arg.data, '@', v->arg.len)) {
-        return; /* of another cluster: nothing here waits for it */
+        return; /* a service of a remote cluster is not a start dependency */
     } else if (bytes_equal_str(v->name, "endpoint") || bytes_equal_str(v->name, "mesh")) {
         if (!is_among(v->arg, spec->needs, spec->needs_n) &&
             !is_among(v->arg, spec->wants, spec->wants_n))
@@ -116,7 +117,8 @@ static void check_text(struct schema_context *c, const struct service_spec *spec
     size_t counted = 0;
 
     while (variable_next(node->text, v.end, &v)) {
-        for (; !node->block && counted < v.start; counted++) /* a block has only its start */
+        /* In a block scalar, only the start has a position. */
+        for (; !node->block && counted < v.start; counted++)
             at.column += (node->text.data[counted] & 0xc0) != 0x80;
         check_variable(c, spec, &v, in_file, at);
     }
@@ -174,7 +176,7 @@ static bool hook_has_data(const struct yaml_node *document, const char *key)
     return hook && has_data(yaml_get(hook, "exec"));
 }
 
-/* Whoever asks for a folder that stays wants it to stay. */
+/* A service that uses a data directory is stateful by default. */
 static void settle_data(struct service_spec *spec, const struct yaml_node *document,
                         const struct yaml_node *run)
 {
@@ -200,7 +202,7 @@ static void check_program(struct schema_context *c, const struct yaml_node *map,
                    "%s.exec: the first item must be the program; write [prog, arg]", prefix);
 }
 
-/* Dots and hyphens are nothing for a shell, but programs such as Elasticsearch take their settings so. */
+/* A shell cannot use names with dots and hyphens, but programs such as Elasticsearch read settings from them. */
 static bool is_env_name(struct bytes name)
 {
     for (size_t i = 1; i < name.len; i++) {
@@ -226,7 +228,7 @@ static void check_env(struct schema_context *c, const struct yaml_node *document
     }
 }
 
-/* ---- check ---- */
+/* ---- health checks ---- */
 
 static void check_check(struct schema_context *c, const struct service_spec *spec,
                         const struct yaml_node *document, const char *key, struct check_spec *check)
@@ -286,7 +288,7 @@ static void check_size(struct schema_context *c, const struct service_spec *spec
     struct buf encoded = {0};
 
     if (c->errors->count)
-        return; /* half filled */
+        return; /* the spec is incomplete */
     service_spec_encode(&encoded, spec);
     if (encoded.len > SERVICE_FILE_MAX_SPEC_BYTES)
         spec_error(c->errors, document->at, "this service is larger than %d KiB: make it smaller",

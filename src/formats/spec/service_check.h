@@ -4,8 +4,8 @@
 #include "core/wire/wire.h"
 #include "formats/spec/schema.h"
 
-/* Reports what does not; settles what follows from other keys (the only port is the checked one).
- */
+/* Reports violated constraints, and sets the defaults that depend on other keys. For example, a check uses the
+ * service's only port. */
 void service_check(struct schema_context *c, struct service_spec *spec,
                    const struct yaml_node *document);
 

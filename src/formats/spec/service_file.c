@@ -11,10 +11,10 @@
 struct file {
     struct schema_context *c;
     struct service_spec *specs;
-    const struct yaml_node **documents; /* of specs[i] */
+    const struct yaml_node **documents; /* documents[i] is the source of specs[i] */
     uint32_t count;
-    struct name_index names; /* of specs */
-    struct graph *graph;     /* of needs; a service's id is its number */
+    struct name_index names; /* specs by name */
+    struct graph *graph;     /* the `needs` edges; a vertex ID encodes the index in specs */
 };
 
 static struct ulid id_of(uint32_t number)
@@ -27,7 +27,7 @@ static uint32_t number_of(const struct ulid *id)
     return (uint32_t)(id->b[14] << 8 | id->b[15]);
 }
 
-/* The first service of that name; f->count when there is none. */
+/* Returns the index of the first service with this name, or f->count if there is none. */
 static uint32_t find(const struct file *f, struct bytes name)
 {
     const struct service_spec *spec = name_index_find(&f->names, name);
@@ -131,7 +131,8 @@ static bool reaches_cycle(const struct file *f, uint32_t from, uint8_t *visits)
     return false;
 }
 
-/* The graph names the edge that closes a cycle, but may reorder itself for each edge. So it is built only then. */
+/* The graph identifies the edge that closes a cycle, but may reorder itself for each edge. So it is built only after
+ * a depth-first search has found a cycle. */
 static void check_cycles(struct file *f)
 {
     uint8_t visits[SERVICE_FILE_MAX_SERVICES] = {UNVISITED};

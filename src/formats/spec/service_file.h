@@ -45,7 +45,7 @@
 #define SERVICE_FILE_MAX_LOG_BYTES (UINT64_C(1) << 40)
 #define SERVICE_FILE_MAX_PRIORITY  1000
 
-/* One specification must fit into a record with room to spare. */
+/* An encoded specification must fit into a record, with a margin. */
 #define SERVICE_FILE_MAX_SPEC_BYTES (64 * 1024)
 
 struct service_file {
@@ -53,14 +53,15 @@ struct service_file {
     uint32_t count;
 };
 
-/* The result, and all that it points to, lives in `mem`. 0, or SPEC_BAD with the reasons in
- * `errors`, or negative when the parser could not be made. */
+/* The result is allocated in `mem`. Returns 0, SPEC_BAD with the reasons in `errors`, or a negative value if the
+ * parser could not be created. */
 int service_file_read(struct service_file *ret, struct bytes text, struct arena *mem,
                       struct spec_errors *errors);
 
 struct yaml_node;
 
-/* The same of services that stand in another file, in a row. With errors *ret stays as it is. */
+/* Like service_file_read(), for services embedded in another file and linked by `next`. *ret is unchanged if there
+ * are errors. */
 void service_file_read_nodes(struct service_file *ret, const struct yaml_node *services,
                              struct arena *mem, struct spec_errors *errors);
 

@@ -44,7 +44,7 @@ static void print_ms(struct buf *out, uint64_t ms)
     buf_printf(out, "%llu%s", (unsigned long long)(ms / units[i].ms), units[i].name);
 }
 
-/* Where the greatest number stands for never. */
+/* UINT32_MAX means never. */
 static void print_ms_or_off(struct buf *out, uint32_t ms)
 {
     if (ms == UINT32_MAX)
@@ -61,7 +61,7 @@ static void print_millis(struct buf *out, uint64_t millis)
         buf_printf(out, "%llu", (unsigned long long)(millis / 1000));
 }
 
-/* ---- maps of one line ---- */
+/* ---- single-line maps ---- */
 
 struct line {
     struct buf *out;
@@ -69,7 +69,7 @@ struct line {
     bool begun;
 };
 
-/* Before a value of it: the line begins with the first. */
+/* Writes the name of an entry, and opens the map for the first entry. Returns the buffer for the value. */
 static struct buf *item(struct line *l, const char *name)
 {
     if (l->begun)
@@ -244,7 +244,7 @@ static void write_resources(struct buf *out, const struct service_spec *s)
         units_print_size(item(&inner, "disk"), u->disk_bytes);
     if (u->numa_nodes)
         buf_printf(item(&inner, "numa"), "%u", u->numa_nodes);
-    if (inner.begun) /* without the key, which item() says here */
+    if (inner.begun) /* skip the inner map's key, which add_key() writes */
         buf_printf(item(&l, "limits"), "%s}", buf_cstr(&limits) + strlen("limits: "));
     end(&l);
     buf_deinit(&limits);

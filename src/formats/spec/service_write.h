@@ -9,8 +9,8 @@
 
 void service_write(struct buf *out, const struct service_spec *spec);
 
-/* The service that a peer told of, as its file would say it now, with the count that it was scaled to. False: nothing
- * is written, since it has no specification. */
+/* Writes the first service of a daemon's response, with the count that it is currently scaled to. Returns false and
+ * writes nothing if the response has no specification. */
 bool service_write_told(struct buf *out, const struct services *all);
 
 #endif

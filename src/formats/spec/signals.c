@@ -13,7 +13,7 @@
 #name, SIG##name                                                                           \
     }
 
-/* Without STOP, which no program can handle and which stops none. */
+/* STOP is omitted: a program cannot handle it, and it does not terminate the program. */
 static const struct {
     const char *name;
     uint8_t number;

@@ -5,7 +5,7 @@
 #include <stddef.h>
 #include <string.h>
 
-/* So that a thousandth fits too. */
+/* The value must also fit when it is expressed in thousandths. */
 #define WHOLE_MAX (UINT64_MAX / 1000 - 1)
 
 struct unit {
@@ -20,7 +20,7 @@ static int take_whole(struct bytes *text, uint64_t *ret)
     return ascii_take_number(text, WHOLE_MAX, ret) ? 0 : UNITS_RANGE;
 }
 
-/* The number at the start of the text, in thousandths; the text becomes what follows. */
+/* Parses the leading number into thousandths, and advances *text past it. */
 static int take_millis(struct bytes *text, uint64_t *ret)
 {
     uint64_t value;
@@ -50,7 +50,7 @@ static uint8_t other_case(uint8_t c)
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ? c ^ 0x20 : c;
 }
 
-/* As it is written, or with all its letters small or all large: 64mib is clear, while Mb may be bits. */
+/* Matches the exact spelling, or all lower or all upper case: 64mib is unambiguous, while Mb may mean bits. */
 static bool is_called(struct bytes name, const char *unit)
 {
     bool small = true, large = true;
@@ -86,7 +86,7 @@ static struct bytes skip_blanks(struct bytes text)
     return text;
 }
 
-/* The first number of the text with its unit, in thousandths of the unit's size; the text becomes what follows. */
+/* Parses the leading number and its unit, and advances *text past them. *ret is the number times the unit's size. */
 static int take_with_unit(struct bytes *text, const struct unit *units,
                           const struct unit **ret_unit, uint64_t *ret)
 {
@@ -169,7 +169,8 @@ int units_duration_us(struct bytes text, int64_t *ret)
             return result;
         if (unit->size >= last)
             return UNITS_BAD;
-        if (part > INT64_MAX / 4 || sum + part > INT64_MAX / 2) /* room to add it to a time */
+        /* Leave headroom for adding it to a timestamp. */
+        if (part > INT64_MAX / 4 || sum + part > INT64_MAX / 2)
             return UNITS_RANGE;
         last = unit->size;
         sum += part;

@@ -9,24 +9,24 @@
 #include "lib/base/bytes.h"
 
 enum {
-    UNITS_BAD = 1,     /* no number */
-    UNITS_NO_UNIT = 2, /* a number alone, where that is ambiguous; 0 needs none */
-    UNITS_UNKNOWN = 3, /* a unit that is not known here */
-    UNITS_RANGE = 4,   /* too large, or finer than can be kept */
+    UNITS_BAD = 1,     /* not a number */
+    UNITS_NO_UNIT = 2, /* a required unit is missing; 0 needs no unit */
+    UNITS_UNKNOWN = 3, /* unknown unit */
+    UNITS_RANGE = 4,   /* too large, or too precise to represent */
 };
 
-int units_whole(struct bytes text, uint64_t *ret);      /* 3 */
+int units_whole(struct bytes text, uint64_t *ret);      /* an unsigned integer */
 int units_duration_us(struct bytes text, int64_t *ret); /* us ms s m h d, or words; 1m30s */
 int units_size_bytes(struct bytes text,
                      uint64_t *ret);                /* B kB MB GB TB KiB MiB GiB TiB; Ki Mi Gi Ti */
 int units_millis(struct bytes text, uint64_t *ret); /* 0.5 or 500m: 500 */
 int units_share_ppm(struct bytes text, uint32_t *ret); /* 30%: 300000; 0% to 100% */
 
-/* As it is read: 10 %, 99.95 %. */
+/* Prints in the input syntax: 10 %, 99.95 %. */
 void units_print_share(struct buf *out, uint32_t ppm);
-/* In the largest binary unit that is exact. */
+/* Prints in the largest binary unit that is exact. */
 void units_print_size(struct buf *out, uint64_t bytes);
-/* To the millisecond, as it is read again: 10m, 90s, 1500ms. */
+/* Prints the exact duration in the input syntax: 10m, 90s, 1500ms. */
 void units_print_ms(struct buf *out, uint32_t ms);
 
 #endif

@@ -11,16 +11,16 @@
 struct builder {
     struct arena *mem;
     struct spec_errors *errors;
-    struct bytes text; /* what the parser got */
+    struct bytes text; /* the parser's input */
     struct yaml_node *documents, **documents_end;
-    struct yaml_node *open[YAML_MAX_DEPTH]; /* maps and lists that have begun */
+    struct yaml_node *open[YAML_MAX_DEPTH]; /* stack of open maps and lists */
     struct yaml_node **ends[YAML_MAX_DEPTH];
-    struct name_index keys[YAML_MAX_DEPTH]; /* of the open maps */
+    struct name_index keys[YAML_MAX_DEPTH]; /* the keys seen in each open map */
     uint32_t depth;
-    bool has_key; /* of the innermost map: the next node is its value */
+    bool has_key; /* the innermost map has a pending key: the next node is its value */
     struct bytes key;
     struct spec_at key_at;
-    struct spec_at last; /* where something stood last: for what has no place of its own */
+    struct spec_at last; /* the last known position, for events that have none */
     uint32_t nodes;
 };
 
@@ -33,7 +33,8 @@ static struct spec_at place(struct builder *b, struct fy_event *event)
     return b->last;
 }
 
-/* Bytes of a blank at `at` that is none to YAML: as web pages and word processors have them. 0: it is no such. */
+/* Returns the length of the non-ASCII space at offset `at`, or 0. Text copied from web pages and office documents
+ * has these, and YAML does not treat them as whitespace. */
 static size_t odd_blank(struct bytes text, size_t at)
 {
     static const char *const blanks[] = {"\u00a0", "\u2002", "\u2003", "\u2007",
@@ -61,7 +62,7 @@ static int refuse_repeated(struct builder *b, const struct yaml_node *value)
     return SPEC_BAD;
 }
 
-/* Puts the node where the builder stands: a document, an item, or the value of a key. */
+/* Links the node into the tree: as a document, a list item, or the value of the pending key. */
 static int attach(struct builder *b, struct yaml_node *node)
 {
     if (++b->nodes > YAML_MAX_NODES) {
@@ -124,7 +125,7 @@ static bool means_nothing(struct bytes text, enum fy_scalar_style style)
            (!text.len || bytes_equal_str(text, "~") || bytes_equal_str(text, "null"));
 }
 
-/* What stands between the quotes of a scalar. */
+/* Returns the source text between the quotes of a scalar. */
 static struct bytes raw_text(const struct builder *b, struct fy_token *token)
 {
     const struct fy_mark *start = fy_token_start_mark(token), *end = fy_token_end_mark(token);
@@ -134,7 +135,7 @@ static struct bytes raw_text(const struct builder *b, struct fy_token *token)
     return bytes_of(b->text.data + start->input_pos, end->input_pos - start->input_pos);
 }
 
-/* Every quote in it stands twice. */
+/* Replaces each doubled single quote by one. */
 static struct bytes halve_quotes(struct builder *b, struct bytes raw)
 {
     uint8_t *text = arena_alloc(b->mem, raw.len);
@@ -147,8 +148,8 @@ static struct bytes halve_quotes(struct builder *b, struct bytes raw)
     return bytes_of(text, len);
 }
 
-/* libfyaml 0.7.12 loses memory with every single-quoted text in which quotes stand twice, so that
- * text is made here; over several lines, where blanks would have to be folded too, it is refused. */
+/* libfyaml 0.7.12 leaks memory for each single-quoted scalar that contains a doubled quote, so those are unescaped
+ * here. Multi-line ones would also need line folding, and are refused. */
 static int scalar_text(struct builder *b, struct fy_event *event, struct bytes *ret)
 {
     struct fy_token *token = event->scalar.value;
@@ -244,8 +245,8 @@ static int add_event(struct builder *b, struct fy_event *event)
 
 /* ---- the parser ---- */
 
-/* Whether "${" stands, unquoted, right before a place: inside [] or {} the brace opens a map, and
- * libfyaml then misses a comma. */
+/* True if `at` is the brace of a "${". Inside [] or {} an unquoted brace opens a map, and libfyaml then reports a
+ * missing comma. */
 static bool after_dollar(struct bytes text, struct spec_at at)
 {
     size_t i = 0;
@@ -258,8 +259,8 @@ static bool after_dollar(struct bytes text, struct spec_at at)
     return i > 0 && i < text.len && text.data[i - 1] == '$' && text.data[i] == '{';
 }
 
-/* The last odd blank in the line of an error or the one before it: behind a key it makes that one text with what
- * follows. */
+/* Finds the last non-ASCII space in the line of an error or the line before it. After a key, such a space joins the
+ * key and its value into one scalar. */
 static bool find_odd_blank(struct bytes text, struct spec_at error, struct spec_at *ret)
 {
     struct spec_at at = {1, 1};
@@ -311,8 +312,7 @@ static int read_events(struct fy_parser *parser, struct builder *b)
 
 static int parse(struct builder *b, struct fy_diag *diag)
 {
-    /* Which error comes first is up to us, so libfyaml collects its own instead of printing them.
-     */
+    /* libfyaml collects its errors instead of printing them, so that this file chooses which one to report. */
     struct fy_parse_cfg config = {.flags = FYPCF_QUIET | FYPCF_JSON_NONE, .diag = diag};
     struct fy_parser *parser = fy_parser_create(&config);
 
@@ -339,7 +339,7 @@ int yaml_parse(struct yaml_node **ret, struct bytes text, struct arena *mem,
     *ret = NULL;
     if (yaml_text_check(text, errors))
         return SPEC_BAD;
-    if (text.len >= 3 && !memcmp(text.data, "\xef\xbb\xbf", 3)) /* a mark that says UTF-8 */
+    if (text.len >= 3 && !memcmp(text.data, "\xef\xbb\xbf", 3)) /* UTF-8 byte-order mark */
         b.text = bytes_of(text.data + 3, text.len - 3);
     if (!b.text.len)
         return 0;
@@ -359,7 +359,7 @@ int yaml_parse(struct yaml_node **ret, struct bytes text, struct arena *mem,
     return result;
 }
 
-/* ---- looking ---- */
+/* ---- accessors ---- */
 
 const char *yaml_kind_name(enum yaml_kind kind)
 {

@@ -25,23 +25,23 @@ struct yaml_node {
     enum yaml_kind kind;
     struct spec_at at;
     struct bytes text; /* YAML_TEXT: without NUL bytes */
-    bool block;        /* YAML_TEXT: over several lines, so that columns inside mean nothing */
-    bool plain;        /* YAML_TEXT: without quotes, so that it may be a number */
-    struct bytes key;  /* in a map: the key that this is the value of */
+    bool block;        /* YAML_TEXT: a block scalar, so offsets do not map to columns */
+    bool plain;        /* YAML_TEXT: unquoted, so it may be a number */
+    struct bytes key;  /* in a map: this value's key */
     struct spec_at key_at;
-    struct yaml_node *items; /* of a map or list, in the order of the text */
-    struct yaml_node *next;  /* in the parent's items, or the next document */
-    uint32_t count;          /* of items */
+    struct yaml_node *items; /* children of a map or list, in source order */
+    struct yaml_node *next;  /* the next sibling, or the next document */
+    uint32_t count;          /* number of children */
 };
 
-/* Its documents in a row (NULL when there is none, as in an empty file), in `mem`. 0, or SPEC_BAD:
- * the errors say why. */
+/* Sets *ret to the documents, linked by `next` and allocated in `mem`, or to NULL for an empty file. Returns 0, or
+ * SPEC_BAD with the reasons in `errors`. */
 int yaml_parse(struct yaml_node **ret, struct bytes text, struct arena *mem,
                struct spec_errors *errors);
 
 const char *yaml_kind_name(enum yaml_kind kind); /* "text", "a list", ... */
 
-/* The value of a key; NULL when it is not there. */
+/* Returns the value of a key, or NULL if the key is absent. */
 const struct yaml_node *yaml_get(const struct yaml_node *map, const char *key);
 
 #endif

@@ -12,7 +12,7 @@ static size_t digits(struct bytes text, size_t at)
     return at - from;
 }
 
-/* As RFC 8259 has it: 007, +1, .5 and 0x10 are text. */
+/* Follows RFC 8259, so 007, +1, .5 and 0x10 are strings. */
 static bool is_number(struct bytes text)
 {
     size_t at = text.len && text.data[0] == '-', whole = digits(text, at);

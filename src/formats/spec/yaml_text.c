@@ -17,7 +17,7 @@ static size_t claimed_len(uint8_t first)
     return first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
 }
 
-/* Bytes that the character at the cursor takes; 0: no UTF-8. */
+/* Returns the length in bytes of the character at the cursor, or 0 if it is not valid UTF-8. */
 static size_t utf8_len(const struct cursor *c)
 {
     const uint8_t *p = c->text.data + c->at;
@@ -36,8 +36,7 @@ static size_t utf8_len(const struct cursor *c)
     return len;
 }
 
-/* libfyaml takes an UTF-16 mark for an empty text and says nothing, so the bytes are looked at
- * here. */
+/* libfyaml silently treats input with a UTF-16 byte-order mark as empty, so the bytes are validated here. */
 int yaml_text_check(struct bytes text, struct spec_errors *errors)
 {
     struct cursor c = {.text = text, .where = {1, 1}};

@@ -3,7 +3,8 @@
 #include "lib/base/ascii.h"
 #include "lib/base/controls.h"
 
-/* Stands for itself, whatever reads it: letters, and nothing that other YAML readers take for something else. */
+/* True if the string needs no quotes: it starts with a letter or /, has only safe characters, and is not a listed
+ * keyword of YAML 1.1. */
 static bool is_plain(struct bytes text)
 {
     static const char *const taken[] = {"null", "Null", "NULL", "true", "false", "yes",
@@ -48,7 +49,7 @@ void yaml_write(struct buf *out, struct bytes text)
     buf_byte(out, '"');
 }
 
-/* Several lines, the last of which ends or does not, and nothing that a literal block could not have. */
+/* True if the string contains a newline and a literal block can represent it exactly. */
 static bool is_block(struct bytes text)
 {
     bool several = false;
@@ -67,7 +68,7 @@ static bool is_block(struct bytes text)
 
 void yaml_write_lines(struct buf *out, struct bytes text, const char *indent)
 {
-    bool begins = true; /* a line, which has an indent unless it is empty */
+    bool begins = true; /* empty lines get no indent */
 
     if (!is_block(text)) {
         yaml_write(out, text);

@@ -4,8 +4,8 @@
 #include "lib/base/buf.h"
 
 void yaml_write(struct buf *out, struct bytes text);
-/* The same as the last value of a line: of several lines each has its own, behind `indent`, where people can read them
- * so. Ends the line. */
+/* Like yaml_write(), but also ends the line. Where possible, a multi-line string becomes a literal block whose lines
+ * start with `indent`. */
 void yaml_write_lines(struct buf *out, struct bytes text, const char *indent);
 
 #endif

@@ -5,7 +5,7 @@
 #include "core/wire/gen/secret.h"
 #include "core/wire/text.h"
 
-/* Takes the buffer over. The name of a key may be no text. */
+/* Frees the buffer. Invalid UTF-8 is replaced, because the name of a KV key can be any bytes. */
 static json_t *text_of(struct buf *raw)
 {
     struct arena mem = {0};

@@ -43,7 +43,7 @@ static const struct column residency_item_items[] = {
 };
 COLUMNS(residency_item, residency_item);
 
-/* ---- lines: an item is a pointer to its object ---- */
+/* ---- log lines: an item is a pointer to a json_t pointer ---- */
 
 static json_t *member(const void *item, const char *name)
 {

@@ -6,9 +6,9 @@
 
 extern const struct columns audit_settings_columns, audit_verdict_columns, residency_item_columns;
 
-/* Adds each line to the array, as the object that it is. Returns how many are none. */
+/* Parses each line as a JSON object and appends it to the array. Returns the number of invalid lines. */
 size_t audit_lines_parse(json_t *array, struct bytes lines);
-/* Such an array: as a table, or with all that its lines say. */
+/* Prints such an array: as a table, or with all fields as JSON or YAML. */
 void audit_lines_print(struct buf *out, json_t *array, struct view_style style);
 
 #endif

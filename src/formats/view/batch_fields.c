@@ -42,7 +42,7 @@ static const struct column command_items[] = {
 };
 COLUMNS(command, command_info);
 
-/* "apply by ana < batch by ana" */
+/* Formats the chain of causes: "apply by ana < batch by ana". */
 static json_t *blame_because(const void *item)
 {
     const struct blame_entry *e = item;

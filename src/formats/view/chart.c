@@ -8,7 +8,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#define LEVELS 8 /* of a block in one line */
+#define LEVELS 8 /* block heights per line */
 
 /* ---- numbers ---- */
 
@@ -26,10 +26,11 @@ static void bytes_figure(struct buf *out, uint64_t value)
         buf_printf(out, "%" PRIu64 ".%" PRIu64 " %s", tenths / 10, tenths % 10, units[i]);
 }
 
-/* People need no more than three digits behind small numbers, and none behind large ones. */
+/* Rounds for display: to at most three decimals below 1, one decimal below 100, and none from 100 on. */
 static uint64_t rounded(uint64_t thousandths, enum figure_unit unit)
 {
-    uint64_t least = unit == FIGURE_UNIT_PERCENT ? 10 : 1; /* 0.699 % are seven ticks of a clock */
+    /* 0.699 % is false precision for seven clock ticks. */
+    uint64_t least = unit == FIGURE_UNIT_PERCENT ? 10 : 1;
     uint64_t to = thousandths < 1000 ? least : thousandths < 100000 ? 100 : 1000;
 
     return (thousandths + to / 2) / to * to;
@@ -54,11 +55,12 @@ void chart_metric(struct buf *out, enum figure_unit unit, uint64_t value)
 
 /* ---- drawing ---- */
 
-struct range { /* of one series */
+struct range { /* summary of one series */
     uint64_t largest, last, sum;
     uint32_t n;
 };
 
+/* Samples are stored as value + 1, and 0 means no sample. */
 static struct range range_of(const struct history_values_series *s)
 {
     struct range r = {0};
@@ -102,7 +104,7 @@ static void label(struct buf *out, enum figure_unit unit, uint64_t value, bool s
     buf_deinit(&text);
 }
 
-/* How much of this line's height a value fills, in LEVELS. */
+/* Returns how much of this line's height the value fills, from 0 to LEVELS. */
 static unsigned filled(uint64_t value, uint64_t largest, unsigned line)
 {
     uint64_t all = CHART_HEIGHT * LEVELS;
@@ -134,14 +136,14 @@ static void draw_line(struct buf *out, const struct history_values_series *s, ui
         if (s->values[step])
             cell(out, filled(s->values[step] - 1, largest, line), blocks);
         else
-            buf_str(out, line == 0 ? "." : " "); /* a gap is no 0 */
+            buf_str(out, line == 0 ? "." : " "); /* distinguish a gap from 0 */
     }
     while (out->len && out->data[out->len - 1] == ' ')
         out->len--;
     buf_byte(out, '\n');
 }
 
-/* "16:05" of 2026-12-23T16:05:00.000Z, with the day where it is long ago. */
+/* Prints "16:05" for 2026-12-23T16:05:00.000Z, after the date if `day` is set. */
 static void time_of(struct buf *out, int64_t wall_ms, bool day)
 {
     struct rfc3339 t = rfc3339_text(wall_ms);

@@ -1,25 +1,25 @@
 #ifndef KITH_VIEW_CHART_H
 #define KITH_VIEW_CHART_H
 /*
- * Time series for people: as a chart for a terminal, or as a table of times and values.
+ * Renders time series for a terminal: as a chart, or as a table of times and values.
  */
 #include "core/wire/gen/history.h"
 #include "lib/base/buf.h"
 
-#define CHART_HEIGHT    6  /* lines of one series */
-#define CHART_LABEL     12 /* columns left of it, with what its height stands for */
+#define CHART_HEIGHT    6  /* lines per series */
+#define CHART_LABEL     12 /* width of the y-axis labels */
 #define CHART_MIN_WIDTH 20
 
-/* With its unit: 12.5 %, 1.5 GiB, 3 ms */
+/* Prints a value with its unit: 12.5 %, 1.5 GiB, 3 ms. */
 void chart_metric(struct buf *out, enum figure_unit unit, uint64_t value);
 
-/* One series after the other, each from 0 to its largest value, and what is expected where that was asked for.
- * `columns` of the terminal; `blocks`: it can show them, else there are letters only. */
+/* Draws each series, scaled from 0 to its maximum, followed by its forecast if it has one. `columns` is the
+ * terminal's width. `blocks` selects Unicode block characters instead of ASCII. */
 void chart_draw(struct buf *out, const struct history_values *h, unsigned columns, bool blocks);
-/* The same of values that are to come: none is that of now. */
+/* Like chart_draw(), for forecast values: the title shows no current value. */
 void chart_ahead(struct buf *out, const struct history_values *h, unsigned columns, bool blocks);
 
-/* A line for each step in which something was measured. */
+/* Prints a row for each time step that has a sample. */
 void chart_table(struct buf *out, const struct history_values *h);
 
 #endif

@@ -19,7 +19,7 @@ static json_t *from_bytes(struct bytes b)
 
     if (v != NULL)
         return v;
-    return json_string(""); /* len 0 without data; what came over the wire is UTF-8 */
+    return json_string(""); /* empty with a NULL pointer; wire strings are always valid UTF-8 */
 }
 
 static json_t *from_hex(struct bytes b)
@@ -32,7 +32,7 @@ static json_t *from_hex(struct bytes b)
     return v;
 }
 
-/* JSON's numbers are 64-bit signed in jansson; larger ones are no count of anything: as text. */
+/* jansson's integers are signed 64-bit. A larger value is not a real count, and becomes a string. */
 static json_t *from_unsigned(uint64_t u)
 {
     char text[24];
@@ -50,7 +50,7 @@ static json_t *from_ulid(const struct ulid *id)
 
 static json_t *from_struct(const struct wire_struct *type, const void *v);
 
-/* The value at p, an item if f is a list. */
+/* Converts the value at p, which is one item if f is a list. */
 static json_t *from_one(const struct wire_field *f, const void *p)
 {
     switch (f->type) {
@@ -87,7 +87,8 @@ static json_t *from_list(const struct wire_field *f, const void *item, const str
     return array;
 }
 
-/* Names and values, such as tags and environments: two fields, the first of them a text. */
+/* True for a list of key-value pairs, such as tags or environment variables: two fields, of which the first is a
+ * string. */
 static bool is_pair(const struct wire_field *f)
 {
     return f->list && f->type == WIRE_T_STRUCT && f->sub->fields_n == 2 &&
@@ -95,7 +96,7 @@ static bool is_pair(const struct wire_field *f)
            !f->sub->fields[1].list;
 }
 
-/* A key that comes again, as the services of one command do, gathers its texts: "db, api". */
+/* Joins the strings of a repeated key, such as the services of one command: "db, api". */
 static json_t *joined(const json_t *before, json_t *value)
 {
     if (!json_is_string(before) || !json_is_string(value))
@@ -132,7 +133,7 @@ static json_t *from_field(const struct wire_field *f, const void *item)
     return p != NULL ? from_one(f, p) : NULL;
 }
 
-/* Field by field, without empty texts, lists and structs. */
+/* Converts field by field. Omits empty strings, lists and structs. */
 static json_t *from_struct(const struct wire_struct *type, const void *v)
 {
     json_t *object = json_object();

@@ -12,56 +12,57 @@
 enum column_as {
     COLUMN_PLAIN,    /* by the field's type; a struct or a list of structs field by field */
     COLUMN_TIME,     /* ms since 1970 -> RFC 3339; null for 0 */
-    COLUMN_US_AS_MS, /* microseconds -> milliseconds with a fraction; null for 0 */
-    COLUMN_HEX,      /* a number that is a hash */
-    COLUMN_TRACE,    /* a trace id as W3C writes it; left out when there is none */
-    COLUMN_MAP,      /* a list of structs with two fields -> object, first field: second field */
-    COLUMN_ROWS,     /* a list of structs, each by the columns of .rows; not in tables */
-    COLUMN_MADE,     /* by .make */
+    COLUMN_US_AS_MS, /* microseconds -> fractional milliseconds; null for 0 */
+    COLUMN_HEX,      /* a 64-bit hash, as 16 hex digits */
+    COLUMN_TRACE,    /* a trace id in W3C format; omitted if there is none */
+    COLUMN_MAP,      /* a list of key-value structs -> object */
+    COLUMN_ROWS,     /* a list of structs, described by .rows; not a table column */
+    COLUMN_MADE,     /* computed by .make */
 };
 
 struct columns;
 
 struct column {
-    const char *name;  /* in JSON; NULL: in tables only */
-    const char *title; /* of the table's column; NULL: in JSON only */
-    size_t width;      /* of the table's column, at least: for rows that are followed */
-    const char *field; /* of the struct; for COLUMN_MADE none */
+    const char *name;  /* JSON key; NULL: in tables only */
+    const char *title; /* table heading; NULL: in JSON only */
+    size_t width;      /* minimum width, which keeps streamed rows aligned */
+    const char *field; /* name of the struct's field; unused for COLUMN_COMPUTED */
     enum column_as as;
     bool wide;     /* in wide tables only */
-    bool optional; /* left out of a table in which no row has a value for it */
+    bool optional; /* omitted from a table in which no row has a value for it */
     const struct columns *rows;
-    json_t *(*make)(const void *item); /* a new reference */
+    json_t *(*make)(const void *item); /* returns a new reference */
 };
 
-struct columns { /* of one struct */
+struct columns { /* all columns of one wire struct */
     const struct wire_struct *type;
     const struct column *items;
     size_t n;
 };
 
-/* `name`_columns of the struct `wire`, from `name`_items. */
+/* Defines `name`_columns for the struct `wire`, from the array `name`_items. */
 #define COLUMNS(name, wire)                                                                        \
     const struct columns name##_columns = {&wire##_struct, name##_items,                           \
                                            sizeof(name##_items) / sizeof(name##_items[0])}
 
-/* For cells of tables: 1.5 MiB, or null for 0; the first digits of a digest, or null. */
+/* Table cells: a size such as 1.5 MiB (null for 0), and the first 12 digits of a digest (null if there is none). */
 json_t *column_size(uint64_t bytes);
 json_t *column_short_digest(struct bytes digest);
 
-/* For columns that are made: a name if there is one, else the id; null for neither. */
+/* For computed columns: returns the text if it is not empty, otherwise the id, or null if that is zero too. */
 json_t *column_text_or_id(struct bytes text, const struct ulid *id);
 
-/* The value of one column; a new reference, NULL when it is left out (an optional struct). */
+/* Returns a new reference to the column's value, or NULL if the value is omitted (such as an absent optional
+ * struct). */
 json_t *column_value(const struct column *c, const struct wire_struct *type, const void *item);
 
-/* The whole item as an object, in the columns' order; a new reference. */
+/* Returns a new reference to the whole item as an object, in column order. */
 json_t *columns_object(const struct columns *c, const void *item);
 
-/* A field of a struct by name; asserts that there is one. */
+/* Finds a struct's field by name. Asserts that it exists. */
 const struct wire_field *column_field(const struct wire_struct *type, const char *name);
 
-/* As a cell: strings as they are, "-" for nothing, lists and objects as a,b and k=v,k=v. */
+/* Formats a table cell: strings escaped for a terminal, "-" for an empty value, lists as a,b and objects as k=v,k=v. */
 void column_cell(struct buf *out, const json_t *value);
 
 #endif

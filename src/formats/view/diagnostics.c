@@ -29,7 +29,7 @@ static void print_line(const char *before, struct bytes text)
     buf_deinit(&safe);
 }
 
-/* `before` stands before it in text. */
+/* `prefix` is printed only in plain text mode. */
 static void say_wrong(const char *code, const char *before, struct bytes text)
 {
     struct buf safe = {0};
@@ -38,7 +38,7 @@ static void say_wrong(const char *code, const char *before, struct bytes text)
         print_line(before, text);
         return;
     }
-    safe_lines(&safe, text); /* UTF-8 from here on */
+    safe_lines(&safe, text); /* also makes the text valid UTF-8 */
     json_t *line = json_pack("{s:s, s:s}", "error", buf_cstr(&safe), "code", code);
 
     json_dumpf(line, stderr, JSON_COMPACT);

@@ -7,10 +7,11 @@
  */
 #include "lib/base/buf.h"
 
-/* Exit statuses. The last: the reader of the output has exited. It is the status after SIGPIPE (128 + 13). */
+/* Exit statuses. KITH_BROKEN_PIPE means that the reader of the output has exited. It is the status after SIGPIPE
+ * (128 + 13). */
 enum { KITH_DONE = 0, KITH_FAILED = 1, KITH_USAGE = 2, KITH_UNREAD = 141 };
 
-/* From now on, or not. */
+/* Selects JSON or plain text for all later errors. */
 void say_as_json(bool on);
 bool say_is_json(void);
 
@@ -21,13 +22,13 @@ int kith_failed_with(const char *code, const char *format, ...)
 
 /* Prints a usage error and how to get help. Returns KITH_USAGE. */
 int kith_misused(const char *format, ...) __attribute__((format(printf, 1, 2)));
-/* Names the command whose help kith_misused() refers to. The string is borrowed. */
+/* Sets the command whose help kith_usage_error() refers to. The string is borrowed. */
 void say_command(const char *name);
 
-/* Progress, for people who wait: a line. */
+/* Prints a line of progress information. */
 void kith_tell(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
-/* What is wrong with a file, line by line; nothing when that is empty. */
+/* Prints a report of the errors in a file, or nothing if the report is empty. */
 void kith_tell_report(const struct buf *report);
 
 #endif

@@ -8,7 +8,7 @@
 #include "formats/view/safe.h"
 #include "lib/jsonschema/json_exact.h"
 
-#define VALUE_SHOWN 40u /* bytes of a value, beside other things */
+#define VALUE_SHOWN 40u /* bytes of a value in a summary */
 #define NAMES_SHOWN 5u
 
 static json_t *text_of(struct bytes text)
@@ -54,7 +54,7 @@ json_t *flag_fields_choice(struct bytes name, const struct flag_choice *choice, 
                      variant);
 }
 
-/* ---- sentences ---- */
+/* ---- text descriptions ---- */
 
 static void say_value(struct buf *out, const struct flag_value *value)
 {
@@ -74,7 +74,7 @@ static struct flag_tally tally_of(const struct flag_arm *arm)
     return tally;
 }
 
-/* What the next step waits for. */
+/* Describes the condition for the rollout's next step. */
 static void say_next(struct buf *out, const struct flag_info *f)
 {
     const struct flag_trial *t = &f->spec.trial;
@@ -94,6 +94,7 @@ static void say_next(struct buf *out, const struct flag_info *f)
     buf_deinit(&doubt);
 }
 
+/* A split (struct flag_trial) is the flag's rollout or experiment. */
 static void say_trial(struct buf *out, const struct flag_info *f, bool next)
 {
     const struct flag_trial *t = &f->spec.trial;
@@ -169,7 +170,7 @@ static void say_arm(struct buf *out, const struct flag_info *f, uint32_t i)
         say_score(out, f, i);
 }
 
-/* Empties the text. */
+/* Prints and clears `text`. */
 static void show_line(struct buf *out, const char *title, struct buf *text)
 {
     if (!text->len)

@@ -7,10 +7,10 @@
 
 extern const struct columns flag_columns;
 
-/* Why a user gets a value, as OpenFeature says it: key, value, reason and variant. A new reference. */
+/* Returns a new reference to an evaluation result in OpenFeature's form: key, value, reason and variant. */
 json_t *flag_fields_choice(struct bytes name, const struct flag_choice *choice, struct bytes text);
 
-/* One flag in full, for people. */
+/* Prints all details of one flag as text. */
 void flag_fields_show(struct buf *out, const struct flag_info *info);
 
 #endif

@@ -29,7 +29,8 @@ bool flag_outcome(const struct flag_arm *arm, const struct flag_arm *beside,
         ret->low = ret->high = ret->difference;
         return ret->difference != 0;
     }
-    /* Student's quantile by the first term of its expansion, at Satterthwaite's degrees of freedom. */
+    /* Approximates Student's t quantile by the first term of its expansion, with the Welch-Satterthwaite degrees of
+     * freedom. */
     double freedom = (a + b) * (a + b) /
                      (a * a / (double)(arm->scores - 1) + b * b / (double)(beside->scores - 1));
     double half = (Z_975 + (pow(Z_975, 3) + Z_975) / (4 * freedom)) * sqrt(a + b);

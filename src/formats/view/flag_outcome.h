@@ -6,14 +6,15 @@
  */
 #include "core/wire/gen/flag.h"
 
-#define FLAG_OUTCOME_SCORES 30u /* of each value: with fewer the mean is too far from normal */
+/* Minimum number of scores per arm. With fewer, the mean is too far from normally distributed. */
+#define FLAG_OUTCOME_SCORES 30u
 
 struct flag_outcome {
     double difference, low, high;
 };
 
-double flag_outcome_mean(const struct flag_arm *arm); /* it has scores */
-/* False: there are too few scores, or none differ. */
+double flag_outcome_mean(const struct flag_arm *arm); /* requires arm->scores > 0 */
+/* Compares `arm` with `baseline`. Returns false if either has too few scores, or all scores are equal. */
 bool flag_outcome(const struct flag_arm *arm, const struct flag_arm *beside,
                   struct flag_outcome *ret);
 

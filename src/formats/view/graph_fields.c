@@ -106,7 +106,7 @@ static json_t *report_score(const void *item)
     return score_of(r->state, r->score);
 }
 
-/* Left out where there are none. */
+/* The number of omitted items. The field is absent if that is 0. */
 static json_t *report_more(const void *item)
 {
     uint32_t more = ((const struct health_report *)item)->more;

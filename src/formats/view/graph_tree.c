@@ -5,24 +5,24 @@
 
 #include <stdlib.h>
 
-#define DEPTH_MOST 12 /* 48 columns of lines */
+#define DEPTH_MOST 12 /* 48 columns of indentation */
 
 struct link {
     const struct edge_info *edge;
-    struct vertex *from, *to; /* `to` is NULL when it is missing */
+    struct vertex *from, *to; /* `to` is NULL if the target service does not exist */
     struct link *next_out, *next_in;
 };
 
 struct vertex {
     const struct node_info *node;
-    struct link *out, *in; /* in the order of the answer */
-    bool drawn;            /* with what it uses, or it is about to be */
-    bool used, uses;       /* by, and of, the service that is asked about */
-    struct vertex *next;   /* of those that are still to be looked at */
+    struct link *out, *in; /* in the order of the response */
+    bool drawn;            /* already expanded, or queued for expansion */
+    bool used, uses;       /* relative to the selected service */
+    struct vertex *next;   /* link in the work list */
 };
 
 struct index {
-    struct vertex *vertices; /* by name */
+    struct vertex *vertices; /* sorted by name */
     uint32_t count;
     struct link *links; /* one for each edge */
 };
@@ -69,7 +69,7 @@ static struct index index_of(const struct service_graph *g, struct arena *mem)
     return x;
 }
 
-/* ---- around one ---- */
+/* ---- the subgraph of one service ---- */
 
 static void mark(struct vertex *first, bool upwards)
 {
@@ -124,7 +124,7 @@ struct drawing {
     struct buf *out;
     struct graph_tree_style style;
     const struct link *path[DEPTH_MOST]; /* from the root to the line that is being drawn */
-    struct vertex *first, *last;         /* where trees go on that got too deep */
+    struct vertex *first, *last;         /* queue of roots that continue trees which got too deep */
 };
 
 static void print_service(const struct drawing *d, const struct node_info *n)
@@ -172,7 +172,7 @@ static void print_edge(const struct drawing *d, unsigned depth)
     }
 }
 
-/* Ends the line. True: what the service uses is to follow right below. */
+/* Ends the line. Returns true if the target's dependencies must be drawn directly below it. */
 static bool unfolds(struct drawing *d, unsigned depth)
 {
     const struct link *l = d->path[depth];
@@ -220,7 +220,8 @@ static void draw_from(struct drawing *d, struct vertex *root)
         draw_tree(d, d->first);
 }
 
-/* Which of the rounds draws it, unless a tree has by then: what nobody uses, what nobody needs, all else. */
+/* The round in which a vertex that is not yet drawn becomes a root: 0 without dependents, 1 with only optional or
+ * held edges to it, otherwise 2. */
 static unsigned round_of(const struct vertex *v)
 {
     for (const struct link *l = v->in; l; l = l->next_in) {

@@ -18,10 +18,11 @@ struct graph_tree_style {
     bool colours;
 };
 
-/* All of it: first the services that nobody needs. */
+/* Draws the whole graph, starting with the services that have no dependents. */
 void graph_tree_draw(struct buf *out, const struct service_graph *g, struct graph_tree_style style);
 
-/* What of `g` concerns one service: all that it uses, and all that uses it, in `mem`. False: there is none. */
+/* Extracts the subgraph of one service: its transitive dependencies and dependents, allocated in `mem`. Returns
+ * false if there is no such service. */
 bool graph_tree_around(struct service_graph *ret, const struct service_graph *g, struct bytes name,
                        struct arena *mem);
 

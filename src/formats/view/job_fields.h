@@ -1,11 +1,11 @@
 #ifndef KITH_VIEW_JOB_FIELDS_H
 #define KITH_VIEW_JOB_FIELDS_H
-/* Jobs and their runs, for reply_fields.c. */
+/* The output fields of jobs and their runs. */
 #include "formats/view/column.h"
 
 extern const struct columns job_columns, job_begun_columns;
 
-/* How a run stands: runs, waits, ok, failed, stopped, lost; NULL: there is none. */
+/* Returns the status of the run ("runs", "waits", "ok", "failed", "stopped" or "lost"), or NULL if there is no run. */
 struct job_info;
 const char *job_result(const struct job_info *j);
 

@@ -147,8 +147,8 @@ static const struct metric_family families[FAMILIES] = {
 };
 
 struct gathering {
-    struct buf points[FAMILIES]; /* of struct metric_point */
-    struct metric_point next;    /* the labels of the object at hand */
+    struct buf points[FAMILIES]; /* arrays of struct metric_point */
+    struct metric_point next;    /* template with the labels of the current object */
     int64_t started_ms;
 };
 
@@ -170,7 +170,7 @@ static void add_point(struct gathering *g, enum family_id id, uint64_t value)
     buf_append(&g->points[id], &g->next, sizeof(g->next));
 }
 
-/* What does not exist has no value, rather than one of 0. */
+/* For values where 0 means absent: these get no point. */
 static void add_unless_zero(struct gathering *g, enum family_id id, uint64_t value)
 {
     if (value)

@@ -22,8 +22,8 @@ struct metric_label {
 
 struct metric_point {
     struct metric_label labels[METRIC_LABELS_MAX];
-    uint64_t value;          /* divided by the family's scale; of a histogram, its sum */
-    const uint64_t *buckets; /* of a histogram: LATENCY_BUCKETS counts, each alone */
+    uint64_t value;          /* divide by the family's scale; for a histogram, its sum */
+    const uint64_t *buckets; /* for a histogram: LATENCY_BUCKETS counts, not cumulative */
     int64_t since_ms;        /* when a counter or histogram was 0 */
 };
 
@@ -35,7 +35,8 @@ struct metric_family {
     size_t points_n;
 };
 
-/* All families, also those without points. They are in mem, and borrow from the report. Returns their number. */
+/* Lists all families, including those without points, and returns their number. They are allocated in `mem`, and
+ * borrow from the report. */
 size_t metric_families_list(const struct metric_family **ret, const struct metrics_report *report,
                             struct arena *mem);
 

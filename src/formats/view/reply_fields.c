@@ -53,7 +53,7 @@ static json_t *member_load_age(const void *item)
 
 /* ---- members ---- */
 
-/* As measured; "~" before what is only estimated. */
+/* The measured RTT, or else the estimate with a "~" prefix. */
 static json_t *member_rtt(const void *item)
 {
     const struct member_info *m = item;
@@ -71,7 +71,7 @@ static json_t *member_state(const void *item)
     return json_string(member_state_shown(m->state, m->back_ms > 0));
 }
 
-/* Whoever is drained, rests, or has a wrong clock is told beside it: there is nothing else to see of that. */
+/* Appends drain, quarantine and clock skew to the state, because the default table has no columns for them. */
 static json_t *member_state_told(const void *item)
 {
     const struct member_info *m = item;
@@ -128,7 +128,7 @@ static const struct column member_items[] = {
 };
 static COLUMNS(member, member_info);
 
-/* An error in thousandths, as a share of one. */
+/* Converts the error from thousandths to a fraction. */
 static json_t *rtt_error(const void *item)
 {
     const struct rtt_info *r = item;
@@ -207,7 +207,7 @@ static const struct column event_items[] = {
 };
 static COLUMNS(event, event_info);
 
-/* As `kith undo` takes it. */
+/* In the form that `kith undo` accepts. */
 static json_t *conflict_id(const void *item)
 {
     const struct conflict_info *c = item;
@@ -232,14 +232,14 @@ static COLUMNS(conflict, conflict_info);
 
 /* ---- messages ---- */
 
-/* NULL: it is no text. */
+/* Returns NULL if the payload is not valid UTF-8. */
 static json_t *text_of(struct bytes payload)
 {
     return payload.len > 0 ? json_stringn((const char *)payload.data, payload.len)
                            : json_string("");
 }
 
-/* Text as it is; what is none comes as base64, below. */
+/* The payload if it is UTF-8. Otherwise null, and delivery_base64() has the payload. */
 static json_t *delivery_text(const void *item)
 {
     json_t *text = text_of(((const struct topic_delivery *)item)->payload);
@@ -263,7 +263,7 @@ static json_t *delivery_base64(const void *item)
     return value;
 }
 
-/* For people: what is no text is shown escaped. */
+/* For tables: escapes control characters and invalid UTF-8. */
 static json_t *delivery_shown(const void *item)
 {
     const struct topic_delivery *d = item;

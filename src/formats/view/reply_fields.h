@@ -9,16 +9,16 @@
 #include "formats/view/column.h"
 
 struct reply_fields {
-    enum wire_kind kind; /* of the answer */
-    const char *list;    /* the answer's field that holds the items; NULL: the answer is the item */
+    enum wire_kind kind; /* of the response */
+    const char *list;    /* the field that holds the items; NULL: the response is the only item */
     const struct columns *columns;
-    const char *text; /* the field that is all there is to say to people, or NULL */
+    const char *text; /* if not NULL, table output prints only this field */
 };
 
-/* NULL when there is nothing to show of this kind. */
+/* Returns NULL for a kind that has no output. */
 const struct reply_fields *reply_fields_of(enum wire_kind kind);
 
-/* All of them, for tests. */
+/* The whole table, for tests. */
 extern const struct reply_fields reply_fields_all[];
 extern const size_t reply_fields_n;
 

@@ -24,7 +24,7 @@ struct rfc3339 rfc3339_text(int64_t wall_ms)
     return ret;
 }
 
-/* Digits after the third are cut off. */
+/* Digits after the third are ignored. */
 static const char *read_fraction(const char *text, int64_t *ret_ms)
 {
     size_t digits = *text == '.' ? strspn(text + 1, "0123456789") : 0;

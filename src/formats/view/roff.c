@@ -2,7 +2,7 @@
 
 void roff_text(struct buf *out, const char *text)
 {
-    bool begins = true; /* a line, where a dot or a quote would be a request */
+    bool begins = true; /* a leading dot or quote would start a request */
 
     for (const char *c = text; *c; c++) {
         if (begins && (*c == '.' || *c == '\''))

@@ -1,11 +1,11 @@
 #ifndef KITH_VIEW_ROFF_H
 #define KITH_VIEW_ROFF_H
-/* Text of manual pages, as man(7) wants it. */
+/* Writes manual pages in man(7) format. */
 #include "lib/base/buf.h"
 
-/* Plain text: nothing in it is taken for a request, and every hyphen stays one that can be typed. */
+/* Escapes plain text, so that no line is read as a roff request and hyphens render as ASCII. */
 void roff_text(struct buf *out, const char *text);
-/* A term in bold, and what it is. */
+/* Writes a term in bold, followed by its description. */
 void roff_item(struct buf *out, const char *term, const char *text);
 void roff_section(struct buf *out, const char *title);
 void roff_title(struct buf *out, const char *name, int section, const char *version,

@@ -8,19 +8,19 @@
  */
 #include "lib/base/buf.h"
 
-/* One line: tab and newline are shown as \x09 and \x0a too. */
+/* For one line: also escapes tab and newline, as \x09 and \x0a. */
 void safe_line(struct buf *out, struct bytes text);
 
-/* Several lines: tab and newline stay. For output that a person asked to read. */
+/* Keeps tab and newline. For multi-line output that the user requested. */
 void safe_lines(struct buf *out, struct bytes text);
 
 /*
- * Text that is JSON already, in which every dangerous character stands in a string: they become
- * \uNNNN, so the JSON means the same.
+ * For serialised JSON, where unsafe characters occur only inside strings. They become \uNNNN, which preserves the
+ * meaning.
  */
 void safe_json(struct buf *out, struct bytes json);
 
-/* Columns that a safe line takes on a terminal; wide characters count as one. */
+/* Returns the terminal width of an escaped line. Wide characters count as one column. */
 size_t safe_width(struct bytes line);
 
 #endif

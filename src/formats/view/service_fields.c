@@ -33,7 +33,7 @@ static json_t *instance_node(const void *item)
     return column_text_or_id(i->node_name, &i->node);
 }
 
-/* The last thing its host said; a host that is gone says nothing new. */
+/* The last state that the host reported. It may be stale if the host is gone, so the host's state is then appended. */
 static json_t *instance_state(const void *item)
 {
     const struct instance_info *i = item;
@@ -76,7 +76,7 @@ static json_t *endpoint_load_age(const void *item)
     return e->latency_us ? json_integer((json_int_t)e->load_age_ms) : json_null();
 }
 
-/* None of what Kith started itself. */
+/* Null for instances that Kith started itself. */
 static json_t *endpoint_registration(const void *item)
 {
     struct bytes name = ((const struct endpoint_info *)item)->registration;
@@ -136,7 +136,7 @@ static const struct column instance_items[] = {
 };
 COLUMNS(instance, instance_info);
 
-/* What the check found; null: it could not be run, see problem. */
+/* The check's result, or null if the check could not be run (see `problem`). */
 static json_t *check_ok(const void *item)
 {
     const struct check_result *r = item;
@@ -263,7 +263,7 @@ COLUMNS(rollout, rollout);
 
 /* ---- data of slots ---- */
 
-/* A ULID begins with the time. */
+/* The lineage is a ULID, which starts with its creation time. */
 static json_t *data_began(const void *item)
 {
     return json_string(rfc3339_text(ulid_ms(&((const struct data_info *)item)->lineage)).s);

@@ -1,6 +1,6 @@
 #ifndef KITH_VIEW_SERVICE_FIELDS_H
 #define KITH_VIEW_SERVICE_FIELDS_H
-/* Services: their instances, checks, endpoints, needs, changes and data, for reply_fields.c. */
+/* The output fields of services: their instances, checks, endpoints, dependencies, rollouts and data. */
 #include "formats/view/column.h"
 
 extern const struct columns service_columns, instance_columns, check_result_columns,

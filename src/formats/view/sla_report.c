@@ -9,12 +9,12 @@
 #include <string.h>
 
 #define DAY_MS (24 * 3600 * INT64_C(1000))
-#define ALL    1000000u /* ppm */
+#define ALL    1000000u /* 100 % */
 
 const struct sla_span sla_spans[SLA_SPANS] = {
     {"day", DAY_MS}, {"week", 7 * DAY_MS}, {"month", 30 * DAY_MS}};
 
-/* ---- what was kept ---- */
+/* ---- attainment ---- */
 
 struct sla_kept sla_kept(const struct history_values_series *const *series, uint32_t n,
                          uint32_t promised_ppm, int64_t span_ms)
@@ -76,7 +76,7 @@ static void put_cost(struct buf *out, uint64_t cents)
         buf_str(out, "-");
 }
 
-/* One promise of a service, with what became of it. */
+/* One SLO of a service, with its attainment for each span. */
 struct promise {
     const char *what;
     char promised[32];
@@ -101,7 +101,7 @@ static uint32_t promises_of(const struct sla_service *s, struct promise ret[2])
     return n;
 }
 
-/* ---- for people ---- */
+/* ---- table ---- */
 
 static void pad(struct buf *out, size_t from, size_t width)
 {
@@ -146,7 +146,7 @@ void sla_report_table(struct buf *out, const struct sla_report *r)
     }
 }
 
-/* ---- for programs ---- */
+/* ---- JSON and CSV ---- */
 
 static json_t *kept_json(const struct sla_kept *k)
 {
@@ -219,7 +219,7 @@ void sla_report_csv(struct buf *out, const struct sla_report *r)
     }
 }
 
-/* ---- a page ---- */
+/* ---- HTML ---- */
 
 static void put_html(struct buf *out, struct bytes text)
 {

@@ -36,7 +36,7 @@ static const struct column stack_service_items[] = {
 };
 COLUMNS(stack_service, stack_service);
 
-/* An update that waits takes nothing away while all replicas still serve. */
+/* A service that is updating counts as ready while all its replicas are ready. */
 static bool is_ready(const struct stack_service *s)
 {
     if (bytes_equal_str(s->state, "updating"))

@@ -10,7 +10,7 @@ static json_t *size(const void *item)
     return column_size(((const struct volume_info *)item)->bytes);
 }
 
-/* A volume that nothing can reach is not shown as ready. */
+/* A volume whose host is down is shown as unavailable, unless it is being removed. */
 static json_t *state(const void *item)
 {
     const struct volume_info *v = item;

@@ -49,7 +49,7 @@ static const struct column telemetry_items[] = {
 };
 COLUMNS(telemetry, telemetry_info);
 
-/* ---- for people ---- */
+/* ---- text output ---- */
 
 static void print_setting(struct buf *out, const char *name, struct buf *text)
 {

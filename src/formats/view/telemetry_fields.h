@@ -6,7 +6,7 @@
 
 extern const struct columns telemetry_columns;
 
-/* For people: where each signal goes, and a table of the exports. */
+/* Prints the destination of each signal (logs, metrics, traces), and a table of the exports. */
 void telemetry_fields_print(struct buf *out, const struct telemetry_info *info, bool colours);
 
 #endif

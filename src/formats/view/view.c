@@ -25,7 +25,7 @@ bool view_format_parse(enum view_format *ret, const char *text)
     return false;
 }
 
-/* The items of an answer; the answer itself if it is no list. */
+/* Returns the items of a response, or the response itself if it is not a list. */
 static struct wire_list items_of(const struct reply_fields *fields, const void *answer)
 {
     if (fields->list == NULL)
@@ -35,7 +35,7 @@ static struct wire_list items_of(const struct reply_fields *fields, const void *
     return wire_load_list(column_field(info->type, fields->list), answer);
 }
 
-/* ---- for programs ---- */
+/* ---- JSON and YAML ---- */
 
 static void write_value(struct buf *out, const json_t *value, struct view_style style)
 {
@@ -71,7 +71,7 @@ static void structured(struct buf *out, const struct reply_fields *fields, struc
     json_decref(array);
 }
 
-/* ---- for people ---- */
+/* ---- tables and text ---- */
 
 static struct view_table_style table_style(struct view_style style, bool titles)
 {
@@ -79,7 +79,7 @@ static struct view_table_style table_style(struct view_style style, bool titles)
         .titles = titles, .wide = style.format == VIEW_WIDE, .colours = style.colours};
 }
 
-/* A column of rows, as a table under its name. */
+/* Prints a COLUMN_ROWS field as a table below its name. */
 static void print_section(struct buf *out, const struct column *c, const struct wire_struct *type,
                           const void *item, struct view_style style)
 {
@@ -103,7 +103,7 @@ static void print_line(struct buf *out, const char *name, const json_t *value)
     buf_byte(out, '\n');
 }
 
-/* One item in full: a line for each field, then what has rows. */
+/* Prints one item: a line for each field, then the nested tables. */
 static void in_full(struct buf *out, const struct columns *c, const void *item,
                     struct view_style style)
 {
@@ -122,7 +122,7 @@ static void in_full(struct buf *out, const struct columns *c, const void *item,
     }
 }
 
-/* An answer that is a sentence, or some. */
+/* Prints a response that consists of one or more lines of text. */
 static void print_text(struct buf *out, const struct reply_fields *fields, const void *answer)
 {
     const struct wire_field *f = column_field(fields->columns->type, fields->text);

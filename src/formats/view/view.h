@@ -14,27 +14,28 @@ enum view_format { VIEW_TABLE, VIEW_WIDE, VIEW_JSON, VIEW_YAML, VIEW_CSV };
 enum view_shape {
     VIEW_LIST, /* a table, or one array */
     VIEW_ONE,  /* the first item in full, or one object; {} or nothing if there is none */
-    VIEW_MORE, /* items that follow earlier ones: rows without titles, or one object per line */
+    VIEW_MORE, /* continues a stream: rows without titles, or one object per line */
 };
 
 struct view_style {
     enum view_format format;
-    enum view_shape shape; /* of an answer that is a list; others are one object anyway */
+    enum view_shape shape; /* applies to list responses; others are always one object */
     bool colours;          /* in tables */
 };
 
-/* "table", "wide", "json", "yaml", "csv" (for figures over time only, see view_history.h); false for anything else. */
+/* Parses "table", "wide", "json", "yaml" or "csv" (only for time series, see view_history.h). Returns false for
+ * anything else. */
 bool view_format_parse(enum view_format *ret, const char *text);
 
 enum { VIEW_UNKNOWN = 1 };
 
 /*
- * Appends the answer: answer is the decoded struct of this kind. 0, or VIEW_UNKNOWN for a kind that
- * is no answer to show.
+ * Appends the output for `response`, the decoded struct of this kind. Returns 0, or VIEW_UNKNOWN for a kind that has no
+ * output.
  */
 int view_answer(struct buf *out, enum wire_kind kind, const void *answer, struct view_style style);
 
-/* The graph as DOT, the language of Graphviz: an arrow points to what is needed. */
+/* Writes the graph in Graphviz's DOT language. Arrows point from a service to its dependencies. */
 void view_dot(struct buf *out, const struct service_graph *g);
 
 #endif

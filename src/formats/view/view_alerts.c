@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define TEXT_MAX 10u /* alerts whose texts a chat shows */
+#define TEXT_MAX 10u /* alerts that are listed in a webhook's `text` */
 
 static const char *state_of(const struct alert_info *a)
 {
@@ -34,7 +34,7 @@ static void put_more(struct buf *out, uint32_t untold, uint32_t more)
         buf_printf(out, "%u more are firing, and are only counted\n", more);
 }
 
-/* ---- for programs ---- */
+/* ---- webhooks ---- */
 
 void view_alerts_webhook(struct buf *out, const struct alert_list *list)
 {
@@ -56,7 +56,7 @@ void view_alerts_webhook(struct buf *out, const struct alert_list *list)
     buf_deinit(&text);
 }
 
-/* ---- for Alertmanager ---- */
+/* ---- Alertmanager ---- */
 
 static void set_text(json_t *object, const char *name, struct bytes text)
 {
@@ -122,9 +122,9 @@ void view_alerts_alertmanager(struct buf *out, const struct alert_list *list,
     buf_deinit(&text);
 }
 
-/* ---- by mail ---- */
+/* ---- email ---- */
 
-/* A header holds ASCII, and one line. */
+/* A header must be one line of ASCII. */
 static void put_ascii(struct buf *out, struct bytes text)
 {
     for (size_t i = 0; i < text.len; i++)
@@ -173,7 +173,7 @@ void view_alerts_mail(struct buf *out, const struct alert_list *list, struct byt
 
 /* ---- changes ---- */
 
-/* A hash of the fields whose change is worth a new line. */
+/* Hashes the fields whose change makes view_alerts_changed() report the alert again. */
 static uint64_t hash_alert(const struct alert_info *a)
 {
     struct bytes parts[] = {a->id, a->acked_by};

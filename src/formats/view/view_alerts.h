@@ -5,12 +5,12 @@
 #include "core/wire/gen/alert.h"
 #include "lib/base/buf.h"
 
-#define ALERTS_MAIL_MAX 50u /* the rest is counted */
+#define ALERTS_MAIL_MAX 50u /* further alerts are only counted */
 #define ALERTS_VALID_MS                                                                            \
     INT64_C(300000) /* outlasts several failed resends, and the loss of the sender */
 
-/* {"text": ..., "alerts": [...], "more": N}: `text` is what chats show; each alert is as `kith alerts -o json` has
- * it. */
+/* Writes {"text": ..., "alerts": [...], "more": N}. Chat services display `text`. Each alert has the form of `kith
+ * alerts -o json`. */
 void view_alerts_webhook(struct buf *out, const struct alert_list *list);
 
 /*
@@ -20,16 +20,16 @@ void view_alerts_webhook(struct buf *out, const struct alert_list *list);
 void view_alerts_alertmanager(struct buf *out, const struct alert_list *list,
                               const struct ulid *cluster, int64_t now_ms);
 
-/* A whole message, with its header. */
+/* Writes a complete email message, including its headers. */
 void view_alerts_mail(struct buf *out, const struct alert_list *list, struct bytes to);
 
-struct view_alerts_seen { /* zeroed at first */
+struct view_alerts_seen { /* zero it before the first use */
     uint64_t hashes[ALERT_LIST_ALERTS_MAX_ITEMS];
     uint32_t n;
 };
 
-/* Copies the alerts that differ from those of the previous call to `ret`, which has room for all, and returns their
- * number. The alert that counts the omitted ones changes too often, and is never included. */
+/* Copies the alerts that changed since the previous call to `ret`, which must be large enough for all alerts, and
+ * returns their number. The alert that counts the omitted ones changes too often, and is never included. */
 uint32_t view_alerts_changed(struct view_alerts_seen *seen, const struct alert_list *all,
                              struct alert_info *ret);
 

@@ -15,9 +15,9 @@ bool forecast_is_empty(const struct forecast *f)
     return !f || (f->minutes_n == 0 && f->hours_n == 0);
 }
 
-/* ---- for programs ---- */
+/* ---- JSON ---- */
 
-/* Thousandths and 1 as a number: 0.225 */
+/* Writes a ratio such as 0.225. `value` is in thousandths plus 1, and 0 means unknown. */
 static void share_json(struct buf *out, const char *name, uint32_t value)
 {
     buf_printf(out, ", \"%s\": ", name);
@@ -49,7 +49,7 @@ void forecast_json(struct buf *out, enum figure_unit unit, const struct forecast
     buf_byte(out, '}');
 }
 
-/* ---- for people ---- */
+/* ---- text output ---- */
 
 static uint32_t highest_hour(const struct forecast *f)
 {
@@ -120,7 +120,7 @@ static void show_hours(struct buf *out, const struct history_values_series *s, u
         chart_table(out, &all);
 }
 
-/* "0.23 times" of thousandths and 1. */
+/* Prints "0.23 times". `value` is in thousandths plus 1. */
 static void times(struct buf *out, uint32_t value)
 {
     buf_printf(out, "%u.%02u times", (value - 1) / 1000, (value - 1) % 1000 / 10);

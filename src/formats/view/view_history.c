@@ -41,6 +41,7 @@ static void text(struct buf *out, struct bytes value)
     json_decref(string);
 }
 
+/* Samples are stored as value + 1, and 0 means no sample. */
 static void values(struct buf *out, const struct history_values_series *s)
 {
     buf_str(out, ", \"values\": [");
@@ -57,7 +58,7 @@ static void values(struct buf *out, const struct history_values_series *s)
 void view_history_json(struct buf *out, const struct history_values *h)
 {
     buf_byte(out, '{');
-    if (!ulid_is_zero(&h->node)) { /* else it is of several */
+    if (!ulid_is_zero(&h->node)) { /* zero for data from several hosts */
         buf_printf(out, "\"node\": \"%s\", \"node_name\": ", ulid_text(&h->node).s);
         text(out, h->node_name);
         buf_str(out, ",\n ");
@@ -112,7 +113,7 @@ static void cell(struct buf *out, struct bytes value)
     buf_byte(out, '"');
 }
 
-/* Steps begin with whole seconds. */
+/* Omits the fraction, because steps start on whole seconds. */
 static void time_of(struct buf *out, int64_t wall_ms)
 {
     struct rfc3339 t = rfc3339_text(wall_ms);

@@ -1,7 +1,7 @@
 #ifndef KITH_VIEW_HISTORY_H
 #define KITH_VIEW_HISTORY_H
 /*
- * Time series for programs, in the formats of docs/guides/operate/monitoring.md.
+ * Writes time series as JSON and CSV, in the formats of docs/guides/operate/monitoring.md.
  */
 #include "core/wire/gen/history.h"
 #include "lib/base/buf.h"
@@ -9,7 +9,8 @@
 void view_history_json(struct buf *out, const struct history_values *h);
 void view_history_csv(struct buf *out, const struct history_values *h);
 
-/* A value in its unit, with up to three decimals: 12.5 */
+/* Prints a value without a unit suffix, with up to three decimals: 12.5. `value` is in thousandths, except for byte
+ * units. */
 void view_metric(struct buf *out, enum figure_unit unit, uint64_t value);
 
 #endif

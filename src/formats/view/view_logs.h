@@ -13,11 +13,11 @@ struct bytes view_log_line(const struct log_record *r);
  * and unchanged for a file or pipe. */
 void view_log_put(struct buf *out, int fd, struct bytes data);
 
-/* A sentence that says how much is missing, and why. */
+/* Appends a sentence about how much output is missing, and why. */
 void view_log_gap(struct buf *out, const struct log_record *gap);
 
-/* An object with time, stream, text and offset; `partial` if the line has no end here; `gap` and `bytes` for a gap.
- * Bytes that are not UTF-8, and NUL, become U+FFFD. The caller owns it. */
+/* Returns a new object with time, stream, text and offset. It also has `partial` if the record has no final newline,
+ * or `gap` and `bytes` for a gap. Invalid UTF-8 and NUL become U+FFFD. */
 json_t *view_log_json(const struct log_record *r);
 
 #endif

@@ -32,10 +32,10 @@ const char *view_table_colour(const char *title, struct bytes cell)
 }
 
 struct table {
-    const struct column **columns; /* those that are shown */
+    const struct column **columns; /* only the visible columns */
     size_t columns_n;
     size_t *widths;
-    struct buf *cells; /* row after row */
+    struct buf *cells; /* in row-major order */
     size_t rows_n;
     bool colours;
 };

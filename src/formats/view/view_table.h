@@ -7,10 +7,10 @@
 struct view_table_style {
     bool titles;
     bool wide;
-    bool colours; /* of states */
+    bool colours; /* colour the state columns */
 };
 
-/* The items of a list, each of the columns' struct. */
+/* Prints a row for each item. The items must be structs of type c->type. */
 void view_table_print(struct buf *out, const struct columns *c, struct wire_list items,
                       struct view_table_style style);
 

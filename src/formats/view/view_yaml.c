@@ -15,7 +15,7 @@ void view_json_write(struct buf *out, const json_t *value, size_t flags)
     buf_deinit(&raw);
 }
 
-/* Words that YAML 1.1 readers take for something else than text. */
+/* Words that YAML 1.1 parsers read as a bool or null. */
 static bool is_word_of_yaml(const char *key)
 {
     static const char *const words[] = {"y",   "n",    "yes",   "no",  "on",
@@ -52,6 +52,7 @@ static bool is_block(const json_t *value)
     return json_array_size(value) > 0 || json_object_size(value) > 0;
 }
 
+/* `first_placed`: the caller has already indented the first key, after a list item's dash. */
 static void write_object(struct buf *out, const json_t *object, size_t indent, bool first_placed)
 {
     const char *key;
@@ -82,7 +83,7 @@ static void write_array(struct buf *out, const json_t *array, size_t indent)
         buf_str(out, "- ");
         if (json_object_size(value) > 0) {
             write_object(out, value, indent + 2, /* first_placed */ true);
-        } else { /* no array of arrays is shown anywhere: as JSON, which is YAML too */
+        } else { /* no output has nested arrays, so inline JSON (valid YAML) is enough */
             view_json_write(out, value, JSON_COMPACT);
             buf_byte(out, '\n');
         }

@@ -8,11 +8,11 @@
 
 #include <jansson.h>
 
-/* indent: blanks before each line. Ends with a newline. */
+/* `indent` is the number of spaces before each line. The output ends with a newline. */
 void view_yaml_write(struct buf *out, const json_t *value, size_t indent);
 
-/* A value as JSON text, safe for a terminal; flags as of jansson. Reals get ten digits, so read a user's
- * value with lib/jsonschema/json_exact.h. */
+/* Writes JSON that is safe for a terminal, with jansson's dump flags. Reals get ten digits, so parse a user's value
+ * with lib/jsonschema/json_exact.h to preserve it. */
 void view_json_write(struct buf *out, const json_t *value, size_t flags);
 
 /* A new JSON string. Bytes that are not UTF-8, as in a file's name, become U+FFFD. */

@@ -9,8 +9,9 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Most arenas live for one call and hold little: glibc hands out up to 1,032 bytes from the thread's own cache. Each
- * further block is four times the one before, so that much takes few; what is larger gets a block of its own size. */
+/* Most arenas are small and live for one call, so the first block fits glibc's per-thread cache (up to 1,032 bytes).
+ * Blocks then grow fourfold up to the maximum, so that large arenas need few. A larger allocation gets a block of
+ * its own size. */
 #define ARENA_FIRST_BYTES 992
 #define ARENA_MOST_BYTES  (16 * ARENA_FIRST_BYTES)
 
@@ -23,7 +24,7 @@ struct arena_block {
 
 static struct arena_block *block_new(size_t cap, struct arena_block *next)
 {
-    /* Not zeroed: arena_alloc() does that for what it hands out. */
+    /* Not zeroed: arena_alloc() zeroes each allocation. */
     struct arena_block *block = mem_grow(NULL, sizeof(*block) + cap, 1);
 
     block->cap = cap;
@@ -86,7 +87,6 @@ static size_t next_bytes(const struct arena *a, size_t size)
     return size > usual ? size : usual;
 }
 
-/* Not zeroed. */
 static void *take(struct arena *a, size_t size)
 {
     assert(size <= SIZE_MAX / 2);
@@ -128,7 +128,7 @@ char *arena_str(struct arena *a, struct bytes b)
     return s;
 }
 
-/* Nearly always there is room for it in the block that is in use, so it is written once. */
+/* Formats directly into the current block. The string nearly always fits, so a second pass is rare. */
 char *arena_printf(struct arena *a, const char *format, ...)
 {
     size_t room = a->head ? a->head->cap - a->head->len : 0;

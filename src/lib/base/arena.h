@@ -17,16 +17,17 @@ struct arena {
 
 void arena_deinit(struct arena *a);
 void arena_reset(struct arena *a); /* keeps one block for the next use */
-/* All that `from` has handed out stays where it is, and is freed with `a`. `from` is empty afterwards. */
+/* Transfers ownership of all allocations of `from` to `a`, without moving them. `from` is empty afterwards. */
 void arena_adopt(struct arena *a, struct arena *from);
-/* Makes room for exactly so much, for an arena of known size that is kept: a block is larger else. */
+/* Ensures `size` free bytes, with a new block of exactly that size if needed. This avoids the slack of a default
+ * block in a long-lived arena of known size. */
 void arena_reserve(struct arena *a, size_t size);
-/* What an allocation of this size takes. */
+/* The space that an allocation of this size uses, including padding. */
 #define ARENA_ROOM(size) (((size) + _Alignof(max_align_t) - 1) & ~(_Alignof(max_align_t) - 1))
 void *arena_alloc(struct arena *a, size_t size); /* zeroed, aligned for any type */
 void *arena_array(struct arena *a, size_t count, size_t item_size); /* checks overflow */
 struct bytes arena_bytes(struct arena *a, struct bytes b);          /* a copy */
-char *arena_str(struct arena *a, struct bytes b);                   /* a copy with NUL */
+char *arena_str(struct arena *a, struct bytes b);                   /* a NUL-terminated copy */
 char *arena_printf(struct arena *a, const char *format, ...)
     __attribute__((format(printf, 2, 3), nonnull(2)));
 

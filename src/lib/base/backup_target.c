@@ -22,7 +22,7 @@ static bool contains(struct bytes text, char letter)
     return text.len && memchr(text.data, letter, text.len);
 }
 
-/* The text before the separator, or all of it. The rest stays in *text. */
+/* Returns the text before the separator, or all text if there is none. Advances *text past the separator. */
 static struct bytes take_until(struct bytes *text, char separator)
 {
     const uint8_t *end = text->len ? memchr(text->data, separator, text->len) : NULL;

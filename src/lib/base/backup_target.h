@@ -1,6 +1,6 @@
 #ifndef KITH_BASE_BACKUP_TARGET_H
 #define KITH_BASE_BACKUP_TARGET_H
-/* Where backups go, in restic's syntax ("Preparing a new repository" in its manual), and the credentials for that. */
+/* Parses backup destinations in restic's syntax ("Preparing a new repository" in its manual), and their credentials. */
 #include "lib/base/arena.h"
 
 #define BACKUP_PASSWORD_SECRET "backup-password"
@@ -15,20 +15,20 @@ struct backup_target {
     struct bytes user, host, port;
 };
 
-/* Returns NULL, or a static text that says what is wrong. */
+/* Returns NULL, or a static error message. */
 const char *backup_target_parse(struct backup_target *ret, struct bytes url);
 
-/* Each service has a repository of its own below `to`. In mem. */
+/* Returns the service's own repository below `to`, allocated in `mem`. */
 struct bytes backup_target_repository(struct bytes to, struct bytes service, struct arena *mem);
 
-struct backup_credentials { /* in the arena that they were parsed with; NULL: absent */
+struct backup_credentials { /* owned by the arena passed to the parser; NULL: absent */
     const char *access_key, *secret_key, *session_token, *region; /* S3 */
     const char *private_key, *known_hosts;                        /* SFTP */
 };
 
 /*
  * For S3 the text is an environment file or an AWS credentials file with one profile. For SFTP it is a private key and
- * lines of known_hosts, in any order. Returns NULL, or a static text that says what is wrong.
+ * lines of known_hosts, in any order. Returns NULL, or a static error message.
  */
 const char *backup_credentials_parse(struct backup_credentials *ret, enum backup_target_kind kind,
                                      struct bytes text, struct arena *mem);

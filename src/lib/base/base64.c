@@ -15,7 +15,7 @@ static uint8_t digit_of(uint32_t v, bool url)
                      (mask_between(v, 63, 63) & (url ? '_' : '/')));
 }
 
-/* -1: it is not a digit. */
+/* Returns -1 if c is not a base64 digit. */
 static int value_of(uint32_t c, bool url)
 {
     uint32_t plus = url ? '-' : '+', slash = url ? '_' : '/';

@@ -22,9 +22,9 @@ void base64_print(struct buf *out, struct bytes data, unsigned flags);
 /* The standard encoding, as a string in `mem`. */
 char *base64_text(struct arena *mem, struct bytes data);
 
-/* Each returns false if the text is not valid. */
+/* Each decoder returns false if the text is invalid. */
 
-/* Appends the value, or nothing. */
+/* Appends the decoded bytes. Appends nothing on failure. */
 bool base64_read(struct buf *out, struct bytes text, unsigned flags);
 /* The value is in `mem`, followed by a NUL. On failure, *ret is zeroed. */
 bool base64_read_copy(struct bytes *ret, struct bytes text, unsigned flags, struct arena *mem);

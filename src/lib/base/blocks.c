@@ -21,25 +21,26 @@
 
 #define UNIT    8u
 #define CLASSES (BLOCKS_MAX / UNIT)
-/* Pages begin at multiples of ALIGN, so that a block's is known by its address; they end 16 bytes early, since there
- * malloc() has its own word, and two pages lie side by side. */
+/* Pages are aligned to ALIGN, so masking a block's address gives its page. They are 16 bytes shorter than that,
+ * which leaves space for malloc()'s header, so that pages can be adjacent. */
 #define ALIGN     16384u
 #define PAGE_SIZE (ALIGN - 16)
 
-struct free_block { /* in its place */
+struct free_block { /* stored inside the free block */
     struct free_block *next;
 };
 
 struct page {
     struct blocks *pool;
-    struct page *next, **link; /* of those of its size that have room; link NULL: it is full */
-    struct free_block *given;  /* back */
+    /* The list of non-full pages of this size class. `link` is NULL while the page is full. */
+    struct page *next, **link;
+    struct free_block *given;
     uint32_t class, used;
-    uint32_t fresh; /* where blocks were never taken, from the page's start */
+    uint32_t fresh; /* offset of the first never-allocated block */
 };
 
 struct blocks {
-    struct page *open[CLASSES]; /* pages with room */
+    struct page *open[CLASSES]; /* non-full pages of each size class */
     size_t pages;
     bool ended;
 };
@@ -86,7 +87,7 @@ static struct page *new_page(struct blocks *b, uint32_t class)
     struct page *p = aligned_alloc(ALIGN, PAGE_SIZE);
 
     if (!p)
-        abort(); /* as in mem.c: there is no memory */
+        abort(); /* out of memory, as in mem.c */
     *p = (struct page){.pool = b, .class = class, .fresh = sizeof(*p)};
     b->pages++;
     open_page(p);
@@ -109,7 +110,7 @@ void blocks_free(struct blocks *b)
     if (!b)
         return;
     b->ended = true;
-    b->pages++; /* until this is over */
+    b->pages++; /* keeps drop_page() from freeing the pool during the loop */
     for (uint32_t i = 0; i < CLASSES; i++) {
         struct page *next;
 

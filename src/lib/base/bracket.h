@@ -3,7 +3,7 @@
 /* Field names that are not plain words, which expressions write in brackets: order["a-b"]. */
 #include "lib/base/bytes.h"
 
-/* Behind ["..."], or `from` when none begins there. */
+/* Returns the offset after the ["..."] that starts at `from`, or `from` if none starts there. */
 size_t bracket_end(struct bytes text, size_t from);
 
 #endif

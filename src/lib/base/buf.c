@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* The first growth takes this much: most frames and lines fit, so they allocate once. */
+/* The initial capacity. Most frames and lines fit, so they allocate once. */
 #define BUF_FIRST_BYTES 256
 
 void buf_deinit(struct buf *b)

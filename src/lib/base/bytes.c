@@ -32,7 +32,7 @@ bool bytes_starts(struct bytes a, struct bytes prefix)
 int bytes_compare(struct bytes a, struct bytes b)
 {
     size_t common = a.len < b.len ? a.len : b.len;
-    /* memcmp() may not see NULL, not even with a length of 0. */
+    /* Passing NULL to memcmp() is undefined, even with a length of 0. */
     int order = common ? memcmp(a.data, b.data, common) : 0;
 
     if (order)

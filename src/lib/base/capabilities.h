@@ -15,13 +15,13 @@
 /* Docker's default adds NET_RAW, MKNOD and AUDIT_WRITE. */
 #define CAPABILITIES_DOCKER UINT64_C(0xa80425fb)
 
-/* The set that a name stands for: "NET_ADMIN", "cap_net_admin" or "ALL". 0: there is no such capability. */
+/* Returns the set for a name such as "NET_ADMIN", "cap_net_admin" or "ALL", or 0 for an unknown name. */
 uint64_t capabilities_parse(struct bytes name);
 
 /* Without the prefix CAP_. `number` is below CAPABILITIES_COUNT. */
 const char *capabilities_name(unsigned number);
 
-/* Docker's defaults. NET_RAW is left out on the host's network, where it could read the host's traffic. */
+/* Returns Docker's defaults. NET_RAW is omitted on the host's network, where it could read the host's traffic. */
 uint64_t capabilities_harmless(bool own_network);
 
 #endif

@@ -5,7 +5,8 @@
 #define COPIES_MAX          3u
 #define COPIES_EVERY_MIN_MS 1000u
 #define COPIES_EVERY_MAX_MS (24u * 3600 * 1000)
-/* A copy keeps aging while the lease of a dead home expires, so `max_loss` exceeds `every` by at least this much. */
+/* A copy keeps aging until the lease of the volume's dead host expires, so `max_loss` must exceed `every` by at
+ * least this much. */
 #define COPIES_FAILOVER_MS 30000u
 
 #endif

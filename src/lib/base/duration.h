@@ -4,9 +4,9 @@
 #include "lib/base/buf.h"
 #include "lib/base/time.h"
 
-/* To the unit of which there are ten at least, seconds being the smallest, and rounded. Not negative. */
+/* Rounds to the largest unit that gives a value of at least 10, or else to seconds. `us` must not be negative. */
 void duration_print(struct buf *out, kith_time us);
-/* The same of what others say, however much it is. */
+/* Like duration_print(), but clamps huge values, so it is safe for untrusted input. */
 void duration_print_ms(struct buf *out, uint64_t ms);
 
 #endif

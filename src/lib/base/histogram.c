@@ -1,6 +1,6 @@
 #include "lib/base/histogram.h"
 
-/* The first values have a bucket each; above, a bucket is a doubling and the two bits below its highest. */
+/* Values below 4 have a bucket each. For larger values, the highest set bit and the next two bits select the bucket. */
 static uint32_t bucket_of(uint64_t value)
 {
     if (value < HISTOGRAM_STEPS)

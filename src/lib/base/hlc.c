@@ -1,8 +1,7 @@
 /*
- * The paper keeps the wall part l and the counter c apart; packed into one integer, its rules
- * become "one more than the last stamp, or the wall clock, whichever is larger". A counter that
- * runs over goes into the wall part, which is then ahead by a millisecond and waits for the
- * clock.
+ * The paper keeps the wall part l and the counter c separate. Packed into one integer, its rules become "the last stamp
+ * plus one, or the wall clock, whichever is larger". A counter overflow carries into the wall part, which is then a
+ * millisecond ahead until the wall clock catches up.
  */
 #include "lib/base/hlc.h"
 
@@ -10,7 +9,7 @@
 
 #define HLC_COUNTER_BITS 16
 #define HLC_COUNTER      ((UINT64_C(1) << HLC_COUNTER_BITS) - 1)
-#define HLC_INDEX_BITS   11 /* of an index: what HLC_COUNT_MAX takes */
+#define HLC_INDEX_BITS   11 /* counter bits in an index: enough for HLC_COUNT_MAX */
 #define HLC_MAX_WALL_MS  ((INT64_C(1) << (64 - HLC_COUNTER_BITS)) - 1)
 
 kith_time hlc_wall_us(uint64_t stamp)

@@ -9,7 +9,7 @@
  */
 #include "lib/base/time.h"
 
-/* A stamp this far ahead of its own clock is refused: no honest clock drifts so far unnoticed. */
+/* A stamp further ahead of the local wall clock is refused: a working clock does not drift so far unnoticed. */
 #define HLC_MAX_AHEAD (30 * KITH_SEC)
 #define HLC_COUNT_MAX 2047u
 
@@ -19,20 +19,20 @@ struct hlc {
     uint64_t last;
 };
 
-uint64_t hlc_now(struct hlc *h, kith_time wall_us); /* strictly larger than every one before */
-uint64_t hlc_after(uint64_t stamp);                 /* the next one: its index is larger, too */
+uint64_t hlc_now(struct hlc *h, kith_time wall_us); /* strictly increasing */
+uint64_t hlc_after(uint64_t stamp);                 /* the next stamp; its index is larger too */
 
-/* The same of a clock that is slower by this: the order of stamps stays. Never 0. */
+/* Shifts a stamp back by `by_us`, which preserves the order of stamps. The result is at least 1. */
 uint64_t hlc_earlier(uint64_t stamp, kith_time by_us);
 
-/* 0: taken in, later stamps are larger. HLC_AHEAD: refused, the clock is untouched. */
+/* Merges a received stamp, so that later stamps are larger. Returns 0, or HLC_AHEAD without changing the clock. */
 int hlc_observe(struct hlc *h, uint64_t stamp, kith_time wall_us);
 
-/* In the same order, and below 2^53 until the year 2109. Stamps of one millisecond that count beyond HLC_COUNT_MAX, as
- * older releases made them, have one index. */
+/* Maps a stamp to an order-preserving index that is below 2^53 until the year 2109. Older releases made counters
+ * above HLC_COUNT_MAX; such stamps of one millisecond have the same index. */
 uint64_t hlc_index(uint64_t stamp);
 
-kith_time hlc_wall_us(uint64_t stamp);     /* the wall part, microseconds, to the millisecond */
+kith_time hlc_wall_us(uint64_t stamp);     /* the wall part, with millisecond precision */
 uint64_t hlc_from_wall(kith_time wall_us); /* the smallest stamp of that millisecond */
 
 #endif

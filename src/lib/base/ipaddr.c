@@ -6,11 +6,12 @@
 #include <string.h>
 
 #define V6_BYTES 16
-#define V4_AT    12 /* in an IPv4-mapped address */
+#define V4_AT    12 /* offset in an IPv4-mapped address */
 
 static const uint8_t mapped[V4_AT] = {[10] = 0xff, [11] = 0xff};
 
-/* Returns the number of bits of its family, or 0. An IPv4 address is stored in its mapped form. */
+/* Returns the address size in bits (32 or 128), or 0 if the text is invalid. An IPv4 address is stored in its mapped
+ * form. */
 static unsigned parse(uint8_t ret[V6_BYTES], struct bytes text)
 {
     char copy[INET6_ADDRSTRLEN] = {0};

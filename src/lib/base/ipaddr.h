@@ -19,13 +19,13 @@ enum ipaddr_scope {
 
 enum ipaddr_scope ipaddr_scope(struct bytes text);
 
-/* Whether it is a loopback address or the name localhost. */
+/* True for a loopback address or the name localhost. */
 bool ipaddr_is_localhost(struct bytes host);
 
-/* Whether it is not a valid address, but getaddrinfo(3) or libcurl may read it as one: 127.1, 0x7f000001. */
+/* True if `host` is not a valid address, but getaddrinfo(3) or libcurl may read it as one: 127.1, 0x7f000001. */
 bool ipaddr_is_ambiguous(struct bytes host);
 
-/* Whether it is ADDRESS or ADDRESS/BITS. */
+/* True for ADDRESS or ADDRESS/BITS. */
 bool ipaddr_is_range(struct bytes text);
 
 #endif

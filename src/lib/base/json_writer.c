@@ -4,9 +4,9 @@
 
 #include <string.h>
 
-#define NUMBER_MAX 20 /* of 64 bits, with a sign */
+#define NUMBER_MAX 20 /* characters of a 64-bit integer, including any sign */
 
-/* After a value another one needs a comma. */
+/* True if the output ends with a complete value. */
 static bool needs_comma(const struct buf *out)
 {
     uint8_t last = out->len > 0 ? out->data[out->len - 1] : '[';
@@ -67,7 +67,7 @@ void json_escape(struct buf *out, struct bytes text, enum json_style style)
 
 void json_quote(struct buf *out, struct bytes text, enum json_style style)
 {
-    buf_reserve(out, text.len + 2); /* enough for most: a response has thousands of these */
+    buf_reserve(out, text.len + 2); /* avoids regrowth: a response has thousands of strings */
     buf_byte(out, '"');
     json_escape(out, text, style);
     buf_byte(out, '"');
@@ -87,7 +87,7 @@ void json_name(struct buf *out, const char *name)
     buf_append(out, "\":", 2);
 }
 
-/* Without printf(), which takes longer than all the rest of an answer. */
+/* Avoids printf(), which would take longer than all the rest of a response. */
 static void add_number(struct buf *out, bool negative, uint64_t value)
 {
     char text[NUMBER_MAX];

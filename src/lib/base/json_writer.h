@@ -24,19 +24,19 @@ void json_quote(struct buf *out, struct bytes text, enum json_style style);
 
 void json_open(struct buf *out, char bracket);  /* '{' or '[' */
 void json_close(struct buf *out, char bracket); /* '}' or ']' */
-void json_name(struct buf *out,
-               const char *name); /* of the member whose value comes next; needs no escapes */
+/* Writes the name of an object member. The name must not need escaping. */
+void json_name(struct buf *out, const char *name);
 
 void json_text(struct buf *out, struct bytes text);
 void json_number(struct buf *out, int64_t value);
 
-/* A name with its value. */
+/* The _of functions write one object member: a name and its value. */
 void json_text_of(struct buf *out, const char *name, struct bytes text);
 void json_string_of(struct buf *out, const char *name, const char *text);
 void json_unsigned_of(struct buf *out, const char *name, uint64_t value);
 void json_bool_of(struct buf *out, const char *name, bool value);
 void json_ulid_of(struct buf *out, const char *name, const struct ulid *id);
-/* Bytes; null when there are none, as Consul's clients know it. */
+/* Writes null for empty input, as Consul's clients expect. */
 void json_base64_of(struct buf *out, const char *name, struct bytes in);
 /* ["a", "b"] */
 void json_texts_of(struct buf *out, const char *name, const struct bytes *texts, uint32_t n);

@@ -1,17 +1,18 @@
 #ifndef KITH_BASE_NAME_INDEX_H
 #define KITH_BASE_NAME_INDEX_H
-/* The names that a file or a request has used. Adding or finding one takes logarithmic time, whichever they are. */
+/* A map from names to values, for finding duplicates and references in a file or request. Insertion and lookup take
+ * O(log n), even for adversarial names. */
 #include "lib/base/arena.h"
 
-struct name_index { /* a zeroed one is valid and empty */
+struct name_index { /* valid and empty when zeroed */
     struct name_tree *tree;
 };
 
-/* Returns the value that the name has already. Otherwise it gives the name this value, which is not NULL, and returns
- * NULL. The name is borrowed. The index lives in `mem`. */
+/* If the name exists, returns its value. Otherwise adds it with `value`, which must not be NULL, and returns NULL.
+ * The name is borrowed. The index is allocated in `mem`. */
 const void *name_index_add(struct name_index *index, struct bytes name, const void *value,
                            struct arena *mem);
-/* NULL: the name is not there. */
+/* Returns NULL if the name is absent. */
 const void *name_index_find(const struct name_index *index, struct bytes name);
 
 #endif

@@ -32,7 +32,7 @@ bool label_is_variable(struct bytes name)
 
 /* ---- relative paths ---- */
 
-#define NAME_MAX_BYTES 255 /* of every file system */
+#define NAME_MAX_BYTES 255 /* the usual file system limit */
 
 static bool name_ok(struct bytes name)
 {

@@ -8,7 +8,7 @@
 /* 1 to 63 lower case letters, digits and inner hyphens: a label of DNS (RFC 1123). */
 bool label_ok(struct bytes name);
 
-/* Letters, digits and _, with no digit first, as a shell wants the name of a variable. */
+/* A valid shell variable name: letters, digits and _, not starting with a digit. */
 bool label_is_variable(struct bytes name);
 
 /* ---- relative paths ---- */
@@ -26,7 +26,8 @@ bool relpath_ok(struct bytes path);
 #define STACK_NAME_RULE                                                                            \
     "a stack's name has 1 to 64 lowercase letters, digits, _ and -, and starts with a letter or digit"
 
-/* Arguments that stand for words of the service's sealed bundle. kith-init replaces them inside the container. */
+/* Placeholders for command arguments in the service's sealed (encrypted) bundle. kith-init replaces them inside the
+ * container. */
 #define SEALED_ENTRYPOINT  "<sealed entrypoint>"
 #define SEALED_COMMAND     "<sealed command>"
 #define SEALED_HEALTHCHECK "<sealed healthcheck>"
@@ -36,7 +37,7 @@ bool relpath_ok(struct bytes path);
 /* The key under `meta` by which `kith import compose` records a service's project. */
 #define IMPORTED_FROM "compose.project"
 
-/* A tag that every host has, with its name as the value. Swarm's constraints call it so. */
+/* A tag that every host has, with the host's name as the value. Swarm's constraints use the same key. */
 #define HOST_NAME_TAG "node.hostname"
 
 bool stack_name_ok(struct bytes name);

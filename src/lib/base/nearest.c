@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-/* Keys are short; nothing longer is near to one. */
+/* Keys are short, so longer words get no suggestion. */
 #define LONGEST 32
 
 static size_t min3(size_t a, size_t b, size_t c)
@@ -12,7 +12,7 @@ static size_t min3(size_t a, size_t b, size_t c)
     return least < c ? least : c;
 }
 
-/* Optimal string alignment: rows of the table of prefixes, of which three are enough. */
+/* Optimal string alignment distance. Only the last three rows of the dynamic programming table are kept. */
 static size_t distance(struct bytes a, struct bytes b)
 {
     size_t rows[3][LONGEST + 1];

@@ -6,8 +6,8 @@
  */
 #include "lib/base/bytes.h"
 
-/* The nearest of `count` words, the first of several; NULL when all are too far: more than a third
- * of the letters differ, or more than two. */
+/* Returns the nearest of `count` words, or the first in a tie. Returns NULL if every word needs more than two edits,
+ * or edits to more than about a third of its letters. */
 const char *nearest(struct bytes word, const char *const *words, size_t count);
 
 #endif

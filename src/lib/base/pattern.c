@@ -34,8 +34,8 @@ static int check_bytes(struct bytes text)
     return 0;
 }
 
-/* The word at *at, which moves behind its separator. False: there is none. A text that ends in a separator
- * has an empty word behind it, so the end is one further. */
+/* Reads the word at *at, and advances *at past its separator. Returns false at the end. A trailing separator is
+ * followed by an empty word, so the end is at len + 1. */
 static bool next_word(struct bytes text, size_t *at, struct bytes *ret)
 {
     size_t from = *at, to = from;
@@ -139,7 +139,7 @@ int pattern_parse(struct pattern *ret, struct bytes text)
     return 0;
 }
 
-/* The bits, among those in `at`, of pattern words that are this very word. */
+/* Returns the subset of `states` whose pattern word is a literal equal to `word`. */
 static uint64_t literal(const struct pattern *p, uint64_t at, struct bytes word)
 {
     uint64_t same = 0;
@@ -154,9 +154,7 @@ static uint64_t literal(const struct pattern *p, uint64_t at, struct bytes word)
     return same;
 }
 
-/* Bit i of `at`: all before pattern word i is matched. `#` may match nothing, so whoever stands before one
- * stands behind it too; no two of them follow each other. */
-/* The pattern without its @CLUSTER, which is in its last word. False: it is not about that one. */
+/* Removes @CLUSTER from the pattern's last word. Returns false if the suffix is missing or does not match `cluster`. */
 static bool cut(struct pattern *ret, struct bytes cluster)
 {
     uint32_t last = ret->words_n - 1u, from = last ? ret->end[last - 1] : 0;
@@ -173,12 +171,14 @@ static bool cut(struct pattern *ret, struct bytes cluster)
     if (bytes_equal_str(word, "*"))
         ret->one |= UINT64_C(1) << last;
     else if (bytes_equal_str(word, "#") && last && ret->any & UINT64_C(1) << (last - 1))
-        ret->words_n--; /* repeated ones are one */
+        ret->words_n--; /* merge consecutive `#` */
     else if (bytes_equal_str(word, "#"))
         ret->any |= UINT64_C(1) << last;
     return true;
 }
 
+/* Bit i of `states` is set if all pattern words before word i have matched. `#` may match no words, so the state
+ * before it also enables the state after it. One shift is enough, because two `#` are never adjacent. */
 static bool match(const struct pattern *p, const struct topic *t)
 {
     uint64_t at = 1;

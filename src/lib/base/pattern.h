@@ -15,37 +15,37 @@
  */
 #include "lib/base/bytes.h"
 
-#define TOPIC_MAX_BYTES 255 /* of a topic and of a pattern */
+#define TOPIC_MAX_BYTES 255 /* for both topics and patterns */
 #define TOPIC_MAX_WORDS 63  /* one bit each, and one for the end */
 
 struct topic { /* points into the text it was split from */
     struct bytes words[TOPIC_MAX_WORDS];
     uint32_t words_n;
-    struct bytes cluster; /* that it comes from; empty: this one */
+    struct bytes cluster; /* the origin; empty: the local cluster */
 };
 
 struct pattern {
-    uint8_t text[TOPIC_MAX_BYTES]; /* its words, one after the other */
-    uint8_t end[TOPIC_MAX_WORDS];  /* where in the text each word ends */
-    uint8_t words_n;               /* repeated `#` are one */
-    uint64_t any, one;             /* bits of the words that are `#` and `*` */
-    uint8_t at;                    /* where in the text its last @ is, and one more; 0: nowhere */
+    uint8_t text[TOPIC_MAX_BYTES]; /* the words, concatenated without separators */
+    uint8_t end[TOPIC_MAX_WORDS];  /* end offset of each word in `text` */
+    uint8_t words_n;               /* consecutive `#` count as one */
+    uint64_t any, one;             /* bit i is set if word i is `#` or `*`, respectively */
+    uint8_t at;                    /* offset after the last @ in `text`; 0: no @ */
 };
 
 enum { PATTERN_TOO_LONG = 1, PATTERN_TOO_MANY_WORDS = 2, PATTERN_WILD = 3, PATTERN_BYTES = 4 };
 
-/* What is wrong, for people; NULL for 0. */
+/* Returns the message for an error code, or NULL for 0. */
 const char *pattern_problem(int result);
 
-/* 0, or PATTERN_TOO_LONG, PATTERN_TOO_MANY_WORDS, PATTERN_BYTES (control characters: topics are shown to people);
- * topic_split also PATTERN_WILD (a word that is `*` or `#`, which only patterns may have). */
+/* The parsers return 0, PATTERN_TOO_LONG, PATTERN_TOO_MANY_WORDS or PATTERN_CONTROL_CHAR (refused because topics are
+ * displayed). topic_split() also returns PATTERN_WILDCARD for a word that is `*` or `#`. */
 int topic_split(struct topic *ret, struct bytes text);
-/* Of another cluster: TOPIC@CLUSTER. PATTERN_WILD: there is no @. */
+/* Splits a remote cluster's topic, TOPIC@CLUSTER. Also returns PATTERN_WILDCARD if there is no @. */
 int topic_split_remote(struct topic *ret, struct bytes text);
 int pattern_parse(struct pattern *ret, struct bytes text);
 
 bool pattern_match(const struct pattern *p, const struct topic *t);
-/* PATTERN@CLUSTER, or PATTERN@*: what is in front of the @. False: it is about other clusters, or this one. */
+/* If `text` is PATTERN@`cluster` or PATTERN@*, sets *ret to the part before the @. Otherwise returns false. */
 bool pattern_of_cluster(struct bytes text, struct bytes cluster, struct bytes *ret);
 
 #endif

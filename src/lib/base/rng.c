@@ -45,7 +45,7 @@ uint64_t rng_u64(struct rng *r)
 uint64_t rng_below(struct rng *r, uint64_t bound)
 {
     assert(bound > 0);
-    /* 2^64 mod bound: draws below it would favour the small results. */
+    /* Rejection sampling: values below 2^64 mod bound would favour small results. */
     uint64_t biased = (UINT64_MAX - bound + 1) % bound;
     uint64_t x;
 

@@ -6,11 +6,11 @@
 #include <stdbool.h>
 #include <string.h>
 
-#define GUESSES   5u /* steps of a search by the numbers, before it halves what is left */
-#define NEAR      4u /* elements to either side of the first guess, among which most searches end */
+#define GUESSES   5u /* before a search falls back to bisection */
+#define NEAR      4u /* most searches end this close to the first estimate */
 #define SHEET_MIN 4u
 #define SHEET_STEP                                                                                 \
-    8u /* by which one grows that is large already: a split leaves room for so many in each half */
+    8u /* Growth step of a large chunk, and the spare capacity of each half after a split. */
 
 void sorted_list_deinit(struct sorted_list *s)
 {
@@ -28,11 +28,12 @@ static bool begins_before(const struct sheet *sheet, const struct sorted_list_ru
     return rule->compare(sheet->at[0], key) < 0;
 }
 
-/* The last sheet whose first element comes before the key: what is looked for is in it or begins the next. */
+/* Returns the last chunk whose first element is less than the key, or 0. The lower bound is in that chunk, or starts
+ * the next. */
 static uint32_t find_sheet(const struct sorted_list *s, const struct sorted_list_rule *rule,
                            const void *key)
 {
-    uint32_t low = 0, high = s->n; /* those before `low` begin before the key */
+    uint32_t low = 0, high = s->n; /* chunks below `low` begin before the key */
 
     while (low < high) {
         uint32_t mid = low + (high - low) / 2;
@@ -61,10 +62,10 @@ static uint32_t find_compared(const struct sheet *sheet, const struct sorted_lis
     return low;
 }
 
-/* Where among n elements, whose numbers are spread evenly between `from` and `to`, the key should be. */
+/* Estimates the key's index among n elements whose sort keys are spread evenly between `from` and `to`. */
 static uint32_t guess(uint64_t key, uint64_t from, uint64_t to, uint32_t n)
 {
-    uint64_t gap = (to - from) / n; /* from one to the next, on average */
+    uint64_t gap = (to - from) / n; /* mean distance between neighbours */
 
     if (gap == 0)
         return n / 2;
@@ -73,15 +74,15 @@ static uint32_t guess(uint64_t key, uint64_t from, uint64_t to, uint32_t n)
     return at < n ? (uint32_t)at : n - 1;
 }
 
-/* So that the steps of a search wait for memory together, and not one after another. */
+/* Lets the cache misses of a search overlap instead of occurring one after another. */
 static void fetch_near(const struct sheet *sheet, uint32_t at)
 {
     for (uint32_t i = at > NEAR ? at - NEAR : 0; i <= at + NEAR && i < sheet->n; i++)
         __builtin_prefetch(sheet->at[i]);
 }
 
-/* The numbers of most sheets are spread evenly (they are hashes), so the first steps go where the key should be; each
- * step costs a line of memory. Once the key is found that is its neighbour, which ends the search. */
+/* Interpolation search: most sort keys are hashes, and so are spread evenly, and each step costs a cache line. After
+ * a hit, the next estimate is the neighbouring element, which ends the search. */
 static uint32_t find_ordered(const struct sheet *sheet, const struct sorted_list_rule *rule,
                              const void *wanted, uint64_t end)
 {
@@ -117,8 +118,8 @@ struct sorted_list_place sorted_list_from(const struct sorted_list *s,
     uint32_t at =
         rule->order ? find_ordered(sheet, rule, key, end) : find_compared(sheet, rule, key);
 
-    return (struct sorted_list_place){.sheet = i,
-                                      .at = at}; /* its end is the next one's beginning */
+    /* The end of a chunk is equivalent to the start of the next. */
+    return (struct sorted_list_place){.sheet = i, .at = at};
 }
 
 void *sorted_list_at(const struct sorted_list *s, struct sorted_list_place place)
@@ -136,7 +137,7 @@ struct sorted_list_place sorted_list_next(const struct sorted_list *s,
     return (struct sorted_list_place){.sheet = place.sheet, .at = place.at + 1};
 }
 
-/* An empty sheet at this index. */
+/* Inserts an empty chunk at index i. */
 static struct sheet *open_sheet(struct sorted_list *s, uint32_t i, uint32_t cap)
 {
     if (s->n == s->cap) {
@@ -174,7 +175,7 @@ static uint32_t next_cap(uint32_t cap)
     return next < SORTED_LIST_MAX ? next : SORTED_LIST_MAX;
 }
 
-/* Moves what stands behind `keep` into a sheet of its own. */
+/* Moves the elements from index `keep` on into a new chunk. */
 static void split(struct sorted_list *s, const struct sorted_list_rule *rule, uint32_t i,
                   uint32_t keep)
 {
@@ -191,7 +192,7 @@ static void split(struct sorted_list *s, const struct sorted_list_rule *rule, ui
     resize(left, keep + SHEET_STEP);
 }
 
-/* Makes room in a full sheet, and says where the place is then. */
+/* Makes space for an insertion into a full chunk, and returns the adjusted position. */
 static struct sorted_list_place make_room(struct sorted_list *s,
                                           const struct sorted_list_rule *rule,
                                           struct sorted_list_place place)
@@ -202,7 +203,7 @@ static struct sorted_list_place make_room(struct sorted_list *s,
         resize(sheet, next_cap(sheet->cap));
         return place;
     }
-    if (place.at == sheet->n) { /* rising: this sheet stays full */
+    if (place.at == sheet->n) { /* ascending inserts: leave this chunk full */
         open_sheet(s, place.sheet + 1, SORTED_LIST_MAX);
         return (struct sorted_list_place){.sheet = place.sheet + 1};
     }
@@ -260,7 +261,7 @@ static void close_sheet(struct sorted_list *s, uint32_t i)
     memmove(&s->sheets[i], &s->sheets[i + 1], (s->n - i) * sizeof(*s->sheets));
 }
 
-/* A sheet of few goes to the end of the one before it, if there is room enough for more to come. */
+/* Merges a small chunk into its predecessor, if the result is at most three quarters full. */
 static void join_left(struct sorted_list *s, uint32_t i)
 {
     struct sheet *sheet = &s->sheets[i], *left = i > 0 ? sheet - 1 : NULL;

@@ -9,7 +9,7 @@ static bool char_ok(uint8_t ch)
 
 bool subject_ok(struct bytes subject)
 {
-    size_t from = 0; /* of this word */
+    size_t from = 0; /* start of the current word */
 
     if (!subject.len || subject.data[0] == '$' || subject.data[0] == '_')
         return false;
@@ -22,7 +22,7 @@ bool subject_ok(struct bytes subject)
             return false;
         if (!ends && (subject.data[k] == '*' || subject.data[k] == '>') &&
             (k != from || (k + 1 < subject.len && subject.data[k + 1] != '.')))
-            return false; /* part of a word */
+            return false; /* a wildcard must be a whole word */
         if (!ends && subject.data[k] == '>' && k + 1 < subject.len)
             return false;
         if (ends)

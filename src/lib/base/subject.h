@@ -3,18 +3,19 @@
 /* Subjects of the message bus, in the syntax of NATS: words separated by dots. */
 #include "lib/base/buf.h"
 
-/* A subject of applications, or several: `*` stands for any one word, `>` at the end for all that follow. No blanks, no
- * quotes; what begins with $ or _ is the servers' own. */
+/* Validates an application's subject or filter. `*` matches one word, and a final `>` all remaining words. Spaces,
+ * control characters, double quotes and backslashes are refused, and a leading $ or _ is reserved for the servers. */
 bool subject_ok(struct bytes subject);
 
-/* The subject that stands for a pattern of topics (lib/base/pattern.h): deploy/#, which is also deploy itself, is
- * deploy.>. False: there is none, since # stands elsewhere or at the front, or a word has what subjects cannot have. */
+/* Converts a topic pattern (lib/base/pattern.h) to a subject: deploy/# becomes deploy.>, although only the pattern
+ * also matches plain deploy. Returns false if the pattern starts with a wildcard, has # before its end, or has an
+ * unsupported character. */
 bool subject_of_pattern(struct buf *out, struct bytes pattern);
 
 /* Whether a filter matches a subject. Wildcards in the subject count as ordinary words. */
 bool subject_matches(struct bytes filter, struct bytes subject);
 
-/* One word, no wildcard, as names of streams are. */
+/* A valid stream name: one word without wildcards. */
 bool subject_is_stream(struct bytes name);
 
 #endif

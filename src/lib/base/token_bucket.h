@@ -14,16 +14,16 @@ struct token_rate {
     uint32_t per_second, burst; /* units; at most 2^31 each */
 };
 
-struct token_bucket { /* a zeroed one is full the first time it is asked */
+struct token_bucket { /* a zeroed bucket starts full */
     bool used;
     int64_t left_millionths;
     kith_time at_us;
 };
 
-/* Takes `cost` units, unless less than `reserve_permille` of the burst were left then. */
+/* Consumes `cost` units. Returns false instead if less than `reserve_permille` of the burst would remain. */
 bool token_bucket_take(struct token_bucket *b, struct token_rate rate, kith_time now_us,
                        uint32_t cost, uint32_t reserve_permille);
-/* Whether it would. */
+/* True if token_bucket_take() would succeed. Consumes nothing. */
 bool token_bucket_has(struct token_bucket *b, struct token_rate rate, kith_time now_us,
                       uint32_t cost, uint32_t reserve_permille);
 

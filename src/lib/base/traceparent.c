@@ -56,7 +56,8 @@ struct trace_text traceparent_id_text(const struct ulid *id)
 struct traceparent traceparent_of(const struct ulid *id)
 {
     struct trace_text text = traceparent_id_text(id);
-    bool ends_in_zeros = memcmp(text.s + 16, form + PARENT_AT, 16) == 0; /* which name no parent */
+    /* An all-zero parent id is invalid. */
+    bool ends_in_zeros = memcmp(text.s + 16, form + PARENT_AT, 16) == 0;
     struct traceparent ret = {{0}};
 
     if (ulid_is_zero(id))

@@ -6,19 +6,20 @@
  */
 #include "lib/base/ulid.h"
 
-#define TRACEPARENT_VARIABLE "TRACEPARENT" /* has it for a program, as with OpenTelemetry */
+#define TRACEPARENT_VARIABLE "TRACEPARENT" /* environment variable, as in OpenTelemetry */
 
-struct traceparent { /* a value, of version 00; empty: there is no trace */
+struct traceparent { /* a header value of version 00; empty: no trace */
     char s[56];
 };
-struct trace_text { /* a value: a trace id as it stands in the header */
+struct trace_text { /* a trace id in the header's hex form */
     char s[33];
 };
 
 struct traceparent traceparent_read(struct bytes value);
-/* Its trace id; zero: none. */
+/* Returns the header's trace id, or zero if the header is invalid. */
 struct ulid traceparent_id(struct bytes value);
-/* Where only the id was kept. The parent is named by a half of it, as the mesh names the first span of a trace. */
+/* Builds a header from only a trace id. The parent span id is one half of the trace id, which is also how the mesh
+ * names the first span of a trace. */
 struct traceparent traceparent_of(const struct ulid *id);
 struct trace_text traceparent_id_text(const struct ulid *id);
 

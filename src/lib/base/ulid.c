@@ -11,7 +11,7 @@
 
 static const char alphabet[] = "0123456789ABCDEFGHJKMNPQRSTVWXYZ";
 
-/* Eight bytes as a number that is ordered as they are; compilers make one instruction of it. */
+/* Big-endian, so that integer order equals byte order. Compilers reduce this to a byte-swapping load. */
 static inline __attribute__((always_inline)) uint64_t word(const uint8_t *b)
 {
     return (uint64_t)b[0] << 56 | (uint64_t)b[1] << 48 | (uint64_t)b[2] << 40 |
@@ -19,7 +19,7 @@ static inline __attribute__((always_inline)) uint64_t word(const uint8_t *b)
            (uint64_t)b[6] << 8 | (uint64_t)b[7];
 }
 
-/* Not by memcmp(): searches consist of little but this, and of the call. */
+/* Avoids a call to memcmp(), because this comparison dominates searches. */
 int ulid_compare(const struct ulid *a, const struct ulid *b)
 {
     uint64_t x = word(a->b), y = word(b->b);
@@ -33,7 +33,7 @@ int ulid_compare(const struct ulid *a, const struct ulid *b)
 
 bool ulid_equal(const struct ulid *a, const struct ulid *b)
 {
-    return memcmp(a->b, b->b, sizeof(a->b)) == 0; /* two comparisons, and no call */
+    return memcmp(a->b, b->b, sizeof(a->b)) == 0; /* compiles to two inline comparisons */
 }
 
 bool ulid_is_zero(const struct ulid *u)

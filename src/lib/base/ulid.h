@@ -15,7 +15,7 @@ struct ulid {
     uint8_t b[16];
 };
 
-struct ulid_text { /* a value, for printing: ulid_text(&id).s */
+struct ulid_text { /* returned by value, for printing: ulid_text(&id).s */
     char s[ULID_TEXT_LEN + 1];
 };
 
@@ -28,17 +28,17 @@ int64_t ulid_ms(const struct ulid *u); /* the time part, ms since 1970 */
 struct ulid_text ulid_text(const struct ulid *u);
 struct bytes ulid_bytes(const struct ulid *u); /* borrowed: the 16 bytes of *u */
 
-/* 0, or ULID_BAD: a wrong length or character, or over 2^128 - 1. Takes a UUID's text, too: Consul's clients show the
- * same bytes so. */
+/* Returns 0, or ULID_BAD for a wrong length or character, or a value over 2^128 - 1. Also accepts UUID syntax, in
+ * which Consul's clients show the same bytes. */
 int ulid_parse(struct ulid *ret, struct bytes text);
 
-/* Monotonic source: within a millisecond, and when the clock goes back, the last ULID plus one. */
+/* A monotonic generator: within a millisecond, or if the clock steps backwards, it returns the last ULID plus one. */
 struct ulid_source {
     struct ulid last;
 };
 
-/* 0, or ULID_OVERFLOW: the random part is full in this millisecond (or wall_us is outside the
- * 48 bits); *ret is untouched, try again in the next millisecond. */
+/* Returns 0, or ULID_OVERFLOW if the random part overflows in this millisecond or wall_us is outside the 48 bits.
+ * *ret is then unchanged; retry in the next millisecond. */
 int ulid_next(struct ulid_source *s, struct ulid *ret, kith_time wall_us, struct rng *rng);
 
 #endif

@@ -13,7 +13,7 @@ void ulid_index_deinit(struct ulid_index *x)
     *x = (struct ulid_index){0};
 }
 
-/* Where an id would like to be: the last bits of its random part, mixed because tests count ids up. */
+/* Hashes the last 64 random bits. They are mixed because tests use sequential ids. */
 static size_t home(const struct ulid_index *x, const struct ulid *id)
 {
     uint64_t z;
@@ -22,7 +22,7 @@ static size_t home(const struct ulid_index *x, const struct ulid *id)
     return (size_t)(z ^ z >> 32) & (x->places_n - 1);
 }
 
-/* Its place, or the free one where it would be put. */
+/* Returns the id's bucket, or the empty bucket where it would be inserted. */
 static const struct ulid **place_of(const struct ulid_index *x, const struct ulid *id)
 {
     size_t i = home(x, id);
@@ -58,8 +58,7 @@ void ulid_index_remove(struct ulid_index *x, const struct ulid *item)
     size_t mask = x->places_n - 1, hole = (size_t)(place_of(x, item) - x->places);
 
     assert(x->places[hole] == item);
-    for (size_t i = hole;
-         ;) { /* who stands behind it and would like to be here or before moves up */
+    for (size_t i = hole;;) { /* backward-shift deletion: move later entries into the hole */
         i = (i + 1) & mask;
         if (!x->places[i])
             break;

@@ -10,17 +10,17 @@
  */
 #include "lib/base/ulid.h"
 
-struct ulid_index { /* a zeroed one is valid and empty */
+struct ulid_index { /* valid and empty when zeroed */
     const struct ulid **places;
     size_t places_n; /* a power of two, or 0 */
     size_t count;
 };
 
 void ulid_index_deinit(struct ulid_index *x);
-/* The id stands at the beginning of the item, and stays there. None with that id may be in it. */
+/* The id must be the item's first member, must not change or move, and must not be in the index yet. */
 void ulid_index_add(struct ulid_index *x, const struct ulid *item);
-void ulid_index_remove(struct ulid_index *x, const struct ulid *item); /* which is in it */
-/* The item with this id, NULL: none. */
+void ulid_index_remove(struct ulid_index *x, const struct ulid *item); /* must be present */
+/* Returns the item with this id, or NULL. */
 const struct ulid *ulid_index_find(const struct ulid_index *x, const struct ulid *id);
 
 #endif

@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-/* The offset of `c` in text from `from` on; the text's length when it is not there. */
+/* Returns the offset of the first `c` at or after `from`, or text.len if there is none. */
 static size_t find(struct bytes text, size_t from, char c)
 {
     const uint8_t *at = from < text.len ? memchr(text.data + from, c, text.len - from) : NULL;
@@ -36,7 +36,7 @@ bool variable_next(struct bytes text, size_t from, struct variable *ret)
     return true;
 }
 
-#define SLOT_DIGITS 6 /* more than there are of one service */
+#define SLOT_DIGITS 6 /* enough for any slot number */
 
 bool variable_slot(struct bytes arg, uint32_t *ret_slot, struct bytes *ret_port)
 {

@@ -10,8 +10,8 @@
 #include "lib/base/bytes.h"
 
 struct variable {
-    size_t start; /* of the "${" in the text */
-    size_t end;   /* after the "}" */
+    size_t start; /* offset of the "${" */
+    size_t end;   /* offset after the "}" */
     struct bytes name;
     struct bytes arg; /* what follows the first dot; empty when there is none */
     bool closed;      /* false: the "}" is missing, end is the end of the text */
@@ -20,7 +20,7 @@ struct variable {
 /* The first variable at or after `from`; false when there is none. */
 bool variable_next(struct bytes text, size_t from, struct variable *ret);
 
-/* Of ${slot.N.PORT}: its argument, N.PORT, taken apart. False: it is none. */
+/* Parses the argument N.PORT of ${slot.N.PORT}. Returns false if it is malformed. */
 bool variable_slot(struct bytes arg, uint32_t *ret_slot, struct bytes *ret_port);
 
 #endif

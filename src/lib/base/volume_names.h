@@ -21,19 +21,19 @@ bool volume_name_ok(struct bytes name);
  * SERVICE/0, or SERVICE/0.old-ID once an empty one has replaced it. */
 #define VOLUME_DIRECTORY_SLOT "0"
 
-/* A valid name of either kind. */
+/* True for a valid name of either a named volume or a directory volume. */
 bool volume_reference_ok(struct bytes name);
 bool volume_is_directory(struct bytes name);
 /* The parts before and after the slash. */
 struct bytes volume_directory_service(struct bytes name);
 struct bytes volume_directory_slot(struct bytes name);
-/* Whether it is SERVICE/0. */
+/* True for SERVICE/0. */
 bool volume_directory_is_current(struct bytes name);
 
 /* SHA-256 in lower case hexadecimal digits. */
 bool blob_digest_ok(struct bytes digest);
 
-/* What stands for a valid digest where data directories have a lineage. */
+/* Derives a stand-in lineage from a valid digest, for code that treats a blob like a data directory. */
 struct ulid blob_lineage(struct bytes digest);
 
 #endif

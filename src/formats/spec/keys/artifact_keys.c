@@ -30,7 +30,7 @@ static void read_url(struct schema_context *c, const struct schema_key *key,
         *(struct bytes *)field = url;
 }
 
-/* As sha256sum and release pages print it. */
+/* Accepts the forms of sha256sum and of release pages: hex in either case, with an optional "sha256:" prefix. */
 static void read_sum(struct schema_context *c, const struct schema_key *key,
                      const struct yaml_node *node, void *field)
 {

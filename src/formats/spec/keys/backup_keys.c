@@ -40,7 +40,7 @@ static const struct schema_key keep_keys[] = {KEEP(last),   KEEP(hourly),  KEEP(
 static const struct schema keep_schema = {"keep", "backup.keep.", keep_keys,
                                           SCHEMA_COUNT(keep_keys)};
 
-/* A number stands for `last`. */
+/* A plain number sets `last`. */
 static void read_keep(struct schema_context *c, const struct schema_key *key,
                       const struct yaml_node *node, void *field)
 {
@@ -112,7 +112,7 @@ void backup_keys_read(struct schema_context *c, const struct schema_key *key,
     else
         read_target(c, key, node, &backup->to);
     if (backup_target_parse(&target, backup->to))
-        return; /* it has been reported */
+        return; /* already reported */
     if (target.kind == BACKUP_TARGET_S3 && !backup->credentials.len)
         spec_error(c->errors, node->at,
                    "backup: S3 needs `credentials: NAME`, a secret with AWS_ACCESS_KEY_ID and "

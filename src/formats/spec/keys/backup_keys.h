@@ -4,7 +4,7 @@
 #include "core/wire/gen/service.h"
 #include "formats/spec/schema.h"
 
-/* Into a struct service_spec. */
+/* A schema_key.read callback. `field` is the struct service_spec. */
 void backup_keys_read(struct schema_context *c, const struct schema_key *key,
                       const struct yaml_node *node, void *field);
 

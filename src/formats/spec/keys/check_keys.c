@@ -2,7 +2,7 @@
 
 #include "formats/spec/keys/service_keys.h"
 
-#define DAY_MS      (24u * 3600 * 1000) /* nobody waits longer for a check: a mistyped unit */
+#define DAY_MS      (24u * 3600 * 1000) /* a longer duration is probably a mistyped unit */
 #define FIELD(name) .offset = offsetof(struct check_spec, name)
 
 static void set_kind(struct schema_context *c, const struct schema_key *key,
@@ -29,7 +29,8 @@ static void read_http(struct schema_context *c, const struct schema_key *key,
         return;
     bool good = check->path.data[0] == '/';
 
-    for (size_t i = 0; i < check->path.len; i++) /* no blank, no line break into the request */
+    /* Keep spaces and line breaks out of the HTTP request. */
+    for (size_t i = 0; i < check->path.len; i++)
         good = good && check->path.data[i] > 0x20 && check->path.data[i] < 0x7f;
     if (!good)
         schema_refuse(c, key, node->at, "the path must start with / and contain no spaces");

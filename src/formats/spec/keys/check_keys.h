@@ -6,7 +6,7 @@
 
 extern const struct schema check_schema;
 
-/* Those of `check`, but a minute of failures. */
+/* Returns the defaults of `check`, but with 60 allowed failures (one minute). */
 struct check_spec check_keys_startup_defaults(void);
 
 /* For schema_key.read, with the service_spec as the field. */
@@ -14,7 +14,7 @@ void check_keys_read_startup(struct schema_context *c, const struct schema_key *
                              const struct yaml_node *node, void *field);
 void check_keys_read_liveness(struct schema_context *c, const struct schema_key *key,
                               const struct yaml_node *node, void *field);
-/* What those write who know it by that name. */
+/* Reports that `readiness`, the Kubernetes name, is called `check` here. */
 void check_keys_refuse_readiness(struct schema_context *c, const struct schema_key *key,
                                  const struct yaml_node *node, void *field);
 

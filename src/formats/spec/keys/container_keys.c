@@ -17,7 +17,7 @@ static bool is_between(uint8_t letter, uint8_t low, uint8_t high)
     return letter >= low && letter <= high;
 }
 
-/* Letters, digits and the signs between them: HOST:PORT/PATH/NAME:TAG@DIGEST. */
+/* Checks only the characters of an image reference, HOST:PORT/PATH/NAME:TAG@DIGEST. */
 static bool is_reference(struct bytes text)
 {
     for (size_t i = 0; i < text.len; i++) {
@@ -31,7 +31,7 @@ static bool is_reference(struct bytes text)
     return text.len > 0;
 }
 
-/* A path and a tag behind the last colon. */
+/* Accepts an absolute path, then a tag after the last colon. */
 static bool is_layout(struct bytes text)
 {
     const uint8_t *colon = memrchr(text.data, ':', text.len);
@@ -77,7 +77,7 @@ void container_read_args(struct schema_context *c, const struct schema_key *key,
 
 /* ---- volumes ---- */
 
-struct volume_entry { /* as it is written */
+struct volume_entry { /* an item of `volumes` in the file */
     struct bytes data, host, at;
     bool read_only;
 };
@@ -95,7 +95,7 @@ static const struct schema_key volume_keys[] = {
 const struct schema container_volume_schema = {"a volume", "volumes.", volume_keys,
                                                SCHEMA_COUNT(volume_keys)};
 
-/* "..", which would lead out of where it is. */
+/* A ".." component could escape from the intended directory. */
 static bool leads_up(struct bytes path)
 {
     for (size_t i = 0; i + 2 < path.len; i++) {
@@ -158,7 +158,7 @@ static void read_auto(struct schema_context *c, const struct schema_key *key,
     schema_read_value(c, &number, node, field);
 }
 
-struct port { /* as it is written */
+struct port { /* an item of `ports` in the file */
     uint32_t port, inside;
 };
 
@@ -182,7 +182,7 @@ void container_read_port(struct schema_context *c, const struct schema_key *key,
     ret->inside = (uint16_t)port.inside;
 }
 
-/* ---- several keys ---- */
+/* ---- constraints between keys ---- */
 
 bool container_has_data(const struct container_spec *container)
 {
@@ -199,7 +199,7 @@ bool container_has_data(const struct container_spec *container)
     return false;
 }
 
-/* The host's path says nothing in a container. */
+/* ${data} is a host path, which is meaningless inside a container. */
 static void refuse_data_variable(struct schema_context *c, const struct yaml_node *texts)
 {
     for (const struct yaml_node *item = texts ? texts->items : NULL; item; item = item->next) {
@@ -221,7 +221,7 @@ static void want_image(struct schema_context *c, const struct yaml_node *node, c
                    "%s: applies only to containers: write run: {image: NAME}", key);
 }
 
-/* The program of a check, or of a hook. */
+/* Refuses ${data} in the `exec` of a check or hook. */
 static void refuse_data_in(struct schema_context *c, const struct yaml_node *document,
                            const char *key)
 {

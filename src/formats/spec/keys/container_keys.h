@@ -1,17 +1,17 @@
 #ifndef KITH_SPEC_CONTAINER_KEYS_H
 #define KITH_SPEC_CONTAINER_KEYS_H
 /*
- * What a service file says about a container:
+ * The container keys of a service file:
  *
- *     run: {image: nginx:1.25}               or "oci:/srv/images:nginx", a layout on each host
- *     run: {image: ..., exec: [prog, arg]}   in place of the image's program; args: [arg]: only its arguments
+ *     run: {image: nginx:1.25}               or "oci:/srv/images:nginx", an OCI layout on each host
+ *     run: {image: ..., exec: [prog, arg]}   replaces the image's command; args: [arg] replaces only its arguments
  *     run: {image: ..., workdir: /app, hosts: {db: "${endpoint.db}"}}
  *     volumes: [{data: /var/lib/x}, {host: /srv, at: /srv, read_only: true}]
  */
 #include "core/wire/wire.h"
 #include "formats/spec/schema.h"
 
-/* For tables of keys; each gets the service's specification as its field. */
+/* schema_key.read callbacks. `field` is the struct service_spec. */
 void container_read_image(struct schema_context *c, const struct schema_key *key,
                           const struct yaml_node *node, void *field);
 void container_read_args(struct schema_context *c, const struct schema_key *key,
@@ -19,15 +19,15 @@ void container_read_args(struct schema_context *c, const struct schema_key *key,
 void container_read_volumes(struct schema_context *c, const struct schema_key *key,
                             const struct yaml_node *node, void *field);
 
-/* {port: 8080, inside: 80}: one of `ports` that the program knows by another number. */
+/* Reads {port: 8080, inside: 80}: an item of `ports` that has a different number inside the container. */
 void container_read_port(struct schema_context *c, const struct schema_key *key,
                          const struct yaml_node *node, struct port_spec *ret);
 
-/* What concerns several keys. */
+/* Call after all keys are read. Checks the constraints between keys. */
 void container_check(struct schema_context *c, const struct service_spec *spec,
                      const struct yaml_node *document);
 
-/* Whether some of it is kept in the slot's data folder. */
+/* True if the container stores data in the slot's data directory, or `mounts` has a writable host path. */
 bool container_has_data(const struct container_spec *container);
 
 extern const struct schema container_volume_schema;

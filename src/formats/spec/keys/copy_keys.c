@@ -5,7 +5,7 @@
 #define EVERY_MS      10000u
 #define SNAPSHOTS     5u
 #define SNAPSHOTS_MAX 16u
-/* The default of `max_loss` is so many times `every`. A short interval gets a margin for slow passes instead. */
+/* `max_loss` defaults to LOSS_PASSES times `every`, but at least to `every` plus a margin for slow passes. */
 #define LOSS_PASSES    6u
 #define LOSS_MARGIN_MS 50000u
 
@@ -23,7 +23,7 @@ static void read_failover(struct schema_context *c, const struct schema_key *key
     *(bool *)field = manual;
 }
 
-/* Alone, it is read by service_keys.c. */
+/* If `state` is the only key, service_keys.c reads it instead. */
 static void refuse_state(struct schema_context *c, const struct schema_key *key,
                          const struct yaml_node *node, void *field)
 {

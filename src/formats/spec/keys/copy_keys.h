@@ -1,6 +1,7 @@
 #ifndef KITH_SPEC_COPY_KEYS_H
 #define KITH_SPEC_COPY_KEYS_H
-/* `data: {copies: 1, every: 10s, max_loss: 1m, failover: automatic}`. */
+/* Standby copies and snapshots in a service file: `data: {copies: 1, every: 10s, max_loss: 1m, failover:
+ * automatic}`. */
 #include "core/wire/gen/service.h"
 #include "formats/spec/schema.h"
 

@@ -8,7 +8,7 @@ static const struct schema_choice policies[] = {{"ignore", ON_LOSS_IGNORE, false
                                                 {"stop", ON_LOSS_STOP, false},
                                                 {NULL, 0, false}};
 
-/* The value whose key is the name; NULL: the item is a name alone. */
+/* Returns the policy node, whose key is the service name, or NULL if the item is a plain name. */
 static const struct yaml_node *policy_of(const struct yaml_node *needs,
                                          const struct yaml_node *item)
 {
@@ -26,7 +26,7 @@ struct yaml_node edge_keys_name(const struct yaml_node *needs, const struct yaml
     return *item;
 }
 
-/* The names alone, as the list that they would be without policies. */
+/* Reads only the service names, as if they were a list without policies. */
 static void read_names(struct schema_context *c, const struct schema_key *key,
                        const struct yaml_node *node, struct service_spec *spec)
 {
@@ -64,7 +64,8 @@ void edge_keys_read_needs(struct schema_context *c, const struct schema_key *key
 
         if (policy && policy->kind != YAML_NULL)
             schema_read_value(c, &choice, policy, &on_loss[k]);
-        if (on_loss[k] != ON_LOSS_IGNORE) { /* else it is the specification that it was without */
+        /* Omit default policies, so that they do not change the spec. */
+        if (on_loss[k] != ON_LOSS_IGNORE) {
             spec->on_loss = on_loss;
             spec->on_loss_n = k + 1;
         }

@@ -16,7 +16,7 @@ void edge_keys_read_needs(struct schema_context *c, const struct schema_key *key
 void edge_keys_read_wants(struct schema_context *c, const struct schema_key *key,
                           const struct yaml_node *node, void *field);
 
-/* The name that an item of `needs` states, as a text with its position. */
+/* Returns the service name of an item of `needs`, as a text node with its position. */
 struct yaml_node edge_keys_name(const struct yaml_node *needs, const struct yaml_node *item);
 
 void edge_keys_write_needs(struct buf *out, const struct service_spec *spec);

@@ -8,7 +8,7 @@
 
 #define DAY_MS (24u * 3600 * 1000)
 
-/* 0640, 640 or 0o640; without set-user-id and the like. */
+/* Accepts 0640, 640 or 0o640, without setuid, setgid or sticky bits. */
 static void read_mode(struct schema_context *c, const struct schema_key *key,
                       const struct yaml_node *node, void *field)
 {
@@ -40,7 +40,7 @@ static const struct schema_key command_keys[] = {
 static const struct schema command_schema = {"reload", "files.reload.", command_keys,
                                              SCHEMA_COUNT(command_keys)};
 
-/* A signal that a process goes on after, or a command. */
+/* Reads a reload signal (HUP, USR1 or USR2) or a command. */
 static void read_reload(struct schema_context *c, const struct schema_key *key,
                         const struct yaml_node *node, void *field)
 {
@@ -114,7 +114,7 @@ bool file_keys_have_data(const struct service_spec *spec)
     return false;
 }
 
-/* What is mounted there hides it. */
+/* A volume that is mounted over the path would hide the file. */
 static bool is_in_volume(const struct container_spec *container, struct bytes path)
 {
     for (uint32_t i = 0; i < container->volumes_n; i++) {

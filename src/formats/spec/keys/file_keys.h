@@ -14,12 +14,13 @@
 
 #define FILE_KEYS_TEXT_MAX 32768
 
+/* `field` is the struct service_spec. */
 void file_keys_read(struct schema_context *c, const struct schema_key *key,
-                    const struct yaml_node *node, void *field); /* into struct service_spec */
-/* What only the whole document tells. */
+                    const struct yaml_node *node, void *field);
+/* Call after all keys are read. Checks the paths and the use of ${data}, which differ for containers. */
 void file_keys_check(struct schema_context *c, const struct service_spec *spec,
                      const struct yaml_node *document);
-/* Some text of them has ${data}. */
+/* True if the text of any file uses ${data}. */
 bool file_keys_have_data(const struct service_spec *spec);
 
 extern const struct schema file_keys_schema;

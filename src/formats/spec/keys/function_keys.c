@@ -17,7 +17,7 @@
 
 /* ---- reading ---- */
 
-/* Of three numbers; 1.2 is 1.2.0. */
+/* Pads a version to three numbers: 1.2 becomes 1.2.0. */
 static void read_version(struct schema_context *c, const struct schema_key *key,
                          const struct yaml_node *node, void *field)
 {
@@ -110,9 +110,9 @@ void functions_read(struct schema_context *c, const struct schema_key *key,
     spec->bus.uses = true;
 }
 
-/* ---- a program for each call ---- */
+/* ---- run.function: one process per call ---- */
 
-/* What runs it: Kith's own client of the message bus, which kith-run finds beside itself. */
+/* The wrapper that runs the program: Kith's own bus client, which kith-run finds in its own directory. */
 static const struct bytes server[] = {TEXT("kith-bus"), TEXT("functions"), TEXT("serve"),
                                       TEXT("--")};
 #define SERVER_N 4u
@@ -212,7 +212,7 @@ void functions_check(struct schema_context *c, struct service_spec *spec,
 
 /* ---- writing ---- */
 
-/* JSON is YAML, too. */
+/* JSON is valid YAML. */
 static void write_schema(struct buf *out, const char *key, struct bytes schema)
 {
     if (!schema.len)

@@ -15,14 +15,16 @@
 #include "core/wire/wire.h"
 #include "formats/spec/schema.h"
 
+/* `field` is the struct service_spec. */
 void functions_read(struct schema_context *c, const struct schema_key *key,
-                    const struct yaml_node *node, void *field); /* into struct service_spec */
-/* What only the whole document tells; gives a program for each call what runs it, and its way to the message bus. */
+                    const struct yaml_node *node, void *field);
+/* Call after all keys are read. Validates `run.function`, wraps its program in `kith-bus functions serve`, and adds
+ * the files and the dependency for reaching the message bus. */
 void functions_check(struct schema_context *c, struct service_spec *spec,
                      const struct yaml_node *document);
 
 void functions_write(struct buf *out, const struct service_spec *s);
-/* The program of `run: {function: ...}` in the arguments that are run for it; 0: it is none. */
+/* Returns the index in argv of the program of `run: {function: ...}`, or 0 for other services. */
 uint32_t functions_program(const struct service_spec *s);
 
 extern const struct schema function_schema;

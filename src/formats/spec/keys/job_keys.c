@@ -58,7 +58,7 @@ static void read_zone(struct schema_context *c, const struct schema_key *key,
         ((struct job_spec *)field)->zone = node->text;
 }
 
-/* JOB_KIND_NONE: it is neither. */
+/* Parses `once` or `manual`. Returns JOB_KIND_NONE for anything else. */
 static enum job_kind kind_without_times(const struct yaml_node *node)
 {
     if (node->kind == YAML_TEXT && bytes_equal_str(node->text, "once"))

@@ -158,7 +158,7 @@ static bool has_port(const struct service_spec *spec, struct bytes name)
     return i < spec->ports_n;
 }
 
-/* ---- who may call it ---- */
+/* ---- ingress and allowed callers ---- */
 
 /* A name, or a list of names. */
 static void read_names(struct schema_context *c, const struct schema_key *key,

@@ -19,7 +19,7 @@
 #include "core/wire/wire.h"
 #include "formats/spec/schema.h"
 
-/* For the table of a service's keys; the field is all of its struct service_spec. */
+/* schema_key.read callbacks. `field` is the struct service_spec. */
 void mesh_read(struct schema_context *c, const struct schema_key *key, const struct yaml_node *node,
                void *field);
 void mesh_read_balance(struct schema_context *c, const struct schema_key *key,
@@ -33,11 +33,11 @@ void mesh_read_traffic(struct schema_context *c, const struct schema_key *key,
 void mesh_read_ingress(struct schema_context *c, const struct schema_key *key,
                        const struct yaml_node *node, void *field);
 
-/* Once all keys were read. */
+/* Call after all keys are read. Checks the constraints between keys, and sets implied defaults. */
 void mesh_check(struct schema_context *c, struct service_spec *spec,
                 const struct yaml_node *document);
 
-/* As a service file has it. */
+/* Writes these keys in service file syntax. */
 void mesh_write(struct buf *out, const struct mesh_spec *m);
 
 extern const struct schema mesh_fallback_schema;

@@ -8,15 +8,15 @@
 #include "core/wire/wire.h"
 #include "formats/spec/schema.h"
 
-/* For the table of a service's keys; the field is its struct bus_spec. */
+/* A schema_key.read callback. `field` is the struct bus_spec. */
 void messages_read(struct schema_context *c, const struct schema_key *key,
                    const struct yaml_node *node, void *field);
 
-/* ${messages.WHAT}: core/control/services/bus.h says what there is. */
+/* Validates ${messages.WHAT}. core/control/services/bus.h lists the variables. */
 void messages_check_variable(struct schema_context *c, const struct service_spec *spec,
                              struct bytes what, struct spec_at at);
 
-/* As a service file has it. */
+/* Writes the key in service file syntax. */
 void messages_write(struct buf *out, const struct bus_spec *s);
 
 extern const struct schema messages_schema;

@@ -86,7 +86,7 @@ static void read_publish(struct schema_context *c, const struct schema_key *key,
     }
 }
 
-/* ---- the key ---- */
+/* ---- the `network` key ---- */
 
 static const struct schema_choice modes[] = {{"host", NETWORK_MODE_HOST, false},
                                              {"private", NETWORK_MODE_PRIVATE, false},

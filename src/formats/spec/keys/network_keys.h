@@ -19,7 +19,7 @@
 #include "core/wire/gen/network.h"
 #include "formats/spec/schema.h"
 
-/* For the table of keys; the field is a struct network_spec. */
+/* A schema_key.read callback. `field` is the struct network_spec. */
 void network_keys_read(struct schema_context *c, const struct schema_key *key,
                        const struct yaml_node *node, void *field);
 void network_keys_write(struct buf *out, const struct network_spec *spec);

@@ -11,17 +11,17 @@
 #include "core/wire/wire.h"
 #include "formats/spec/schema.h"
 
-/* For the table of a service's keys; the field is its struct abroad_spec. */
+/* schema_key.read callbacks. `field` is the struct abroad_spec, which holds the export and failover settings. */
 void peering_keys_read_export(struct schema_context *c, const struct schema_key *key,
                               const struct yaml_node *node, void *field);
 void peering_keys_read_failover(struct schema_context *c, const struct schema_key *key,
                                 const struct yaml_node *node, void *field);
 
-/* Once all keys were read. */
+/* Call after all keys are read. Checks that the exported ports exist. */
 void peering_keys_check(struct schema_context *c, const struct service_spec *spec,
                         const struct yaml_node *document);
 
-/* As a service file has it. */
+/* Writes these keys in service file syntax. */
 void peering_keys_write(struct buf *out, const struct abroad_spec *a);
 
 extern const struct schema export_schema;

@@ -5,7 +5,7 @@
 #define FIELD(name) .offset = offsetof(struct service_spec, name)
 #define LIST(name)  FIELD(name), .offset_n = offsetof(struct service_spec, name##_n)
 #define KINDS       (AFFINITY_KIND_NOT_NEAR + 1)
-#define NAMES_MAX   (SERVICE_SPEC_AFFINITY_MAX_ITEMS / KINDS) /* under each key */
+#define NAMES_MAX   (SERVICE_SPEC_AFFINITY_MAX_ITEMS / KINDS) /* per key */
 
 /* ---- read ---- */
 
@@ -14,7 +14,7 @@ struct names {
     uint32_t count;
 };
 
-/* A name alone is taken for a list of one. */
+/* Accepts a single name as a list of one. */
 static struct names read_names(struct schema_context *c, const struct schema_key *key,
                                const struct yaml_node *node)
 {
@@ -33,7 +33,7 @@ static struct names read_names(struct schema_context *c, const struct schema_key
     return ret;
 }
 
-/* Rules stand in the order of their kinds, so that the order of keys in a file makes no other version of it. */
+/* Keeps the rules sorted by kind, so that reordering the keys of a file does not create a new service version. */
 static void read_rules(struct schema_context *c, const struct schema_key *key,
                        const struct yaml_node *node, void *field)
 {

@@ -9,10 +9,10 @@
 #include "core/wire/gen/service.h"
 #include "formats/spec/schema.h"
 
-/* For the table of a service's keys; it fills a struct service_spec. */
+/* Fills a struct service_spec. */
 extern const struct schema place_keys_schema;
 
-/* Once all keys were read: what its rules about other services say against each other. */
+/* Call after all keys are read. Reports affinity rules that conflict or have no effect. */
 void place_keys_check(struct schema_context *c, const struct service_spec *spec,
                       const struct yaml_node *document);
 

@@ -12,15 +12,16 @@
 #include "core/wire/wire.h"
 #include "formats/spec/schema.h"
 
-/* For the table of a service's keys; the field is all of its struct service_spec. */
+/* A schema_key.read callback. `field` is the struct service_spec. */
 void scale_read(struct schema_context *c, const struct schema_key *key,
                 const struct yaml_node *node, void *field);
 
-/* Once all keys were read: it begins with as few as there may be. */
+/* Call after all keys are read. Checks the constraints between keys, and sets the initial count to `min`, or to 1 if
+ * `min` is 0. */
 void scale_check(struct schema_context *c, struct service_spec *spec,
                  const struct yaml_node *document);
 
-/* As a service file has it, in place of its count. */
+/* Writes the key in service file syntax. It replaces `count`. */
 void scale_write(struct buf *out, const struct scale_spec *s);
 
 extern const struct schema scale_schema;

@@ -3,7 +3,7 @@
 #include "formats/spec/yaml_write.h"
 #include "lib/base/name_syntax.h"
 
-/* What stands in the wrong place here may well be the value itself: no message repeats it. */
+/* An invalid name may be the secret's value, written here by mistake, so errors never quote it. */
 static void read_use(struct schema_context *c, const struct yaml_node *item, struct secret_use *ret)
 {
     const struct yaml_node *name = item;

@@ -13,7 +13,7 @@
 /* `field` is the struct service_spec. */
 void secret_keys_read(struct schema_context *c, const struct schema_key *key,
                       const struct yaml_node *node, void *field);
-/* After all keys were read. */
+/* Call after all keys are read. Refuses variables that Kith or `env` also sets. */
 void secret_keys_check(struct schema_context *c, const struct yaml_node *document);
 void secret_keys_write(struct buf *out, const struct service_spec *spec);
 

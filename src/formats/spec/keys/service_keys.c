@@ -25,7 +25,7 @@
 
 #include <signal.h>
 
-/* Longer than this nobody waits for a check, a restart or a stop: a mistyped unit. */
+/* A longer duration for a check, restart or stop is probably a mistyped unit. */
 #define DAY_MS (24u * 3600 * 1000)
 
 #define FIELD(type, name) .offset = offsetof(struct type, name)
@@ -36,7 +36,7 @@
         .name = (key), .type = SCHEMA_LATER, .example = (hint)                                     \
     }
 
-/* ---- keys that need more than their type ---- */
+/* ---- custom readers ---- */
 
 static void read_count(struct schema_context *c, const struct schema_key *key,
                        const struct yaml_node *node, void *field)
@@ -148,7 +148,7 @@ static void read_data(struct schema_context *c, const struct schema_key *key,
                       "data may be lost); state may have a timeout of 1s or more");
 }
 
-/* A duration that can be switched off, where 0 stands for the default. */
+/* Stores `off` or a zero duration as UINT32_MAX, because 0 in the field means the default. */
 static void read_duration_or_off(struct schema_context *c, const struct schema_key *key,
                                  const struct yaml_node *node, void *field)
 {
@@ -184,7 +184,8 @@ static const struct schema_key run_keys[] = {
 };
 static const struct schema run_schema = {"run", "run.", TABLE(run_keys)};
 
-/* devices: {gpu: 0.5, model: [A100, H100]}: one name, with a share of one or whole ones. */
+/* Reads devices: {gpu: 0.5, model: [A100, H100]}. There is one device name, with a fraction of one device or a whole
+ * number. */
 static void read_devices(struct schema_context *c, const struct schema_key *key,
                          const struct yaml_node *node, void *field)
 {
@@ -199,7 +200,7 @@ static void read_devices(struct schema_context *c, const struct schema_key *key,
                                             .min = 10, .max = 16000};
     struct service_spec *spec = field;
     struct resources *r = &spec->resources;
-    struct yaml_node alone; /* model: A100 */
+    struct yaml_node alone; /* for a single model: A100 */
     uint64_t millis = 0;
 
     for (const struct yaml_node *one = node->kind == YAML_MAP ? node->items : NULL; one;
@@ -231,7 +232,7 @@ static void read_devices(struct schema_context *c, const struct schema_key *key,
         schema_refuse(c, key, node->at, "must be a fraction of one device, or a whole number");
 }
 
-/* A kernel gives no process less than a hundredth, and none starts with less than some pages. */
+/* The kernel's smallest CPU quota is 1 %, and a process needs some pages of memory to start. */
 static const struct schema_key limits_keys[] = {
     {"cpu", "cpu: 1", SCHEMA_MILLIS, FIELD(usage_limits, cpu_millis), .min = 10},
     {"memory", "memory: 128MiB", SCHEMA_SIZE, FIELD(usage_limits, memory_bytes), .min = 1 << 20},

@@ -4,7 +4,7 @@
 #include "core/wire/wire.h"
 #include "formats/spec/schema.h"
 
-extern const struct schema service_schema;         /* into struct service_spec */
-extern const struct service_spec service_defaults; /* all static memory */
+extern const struct schema service_schema;         /* fills a struct service_spec */
+extern const struct service_spec service_defaults; /* points only to static memory */
 
 #endif

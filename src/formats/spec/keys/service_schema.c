@@ -6,7 +6,7 @@
 #include <jansson.h>
 #include <string.h>
 
-/* It is in its table only for a better error message, which shows another key. */
+/* True for a key that is in its table only to give a better error message, whose example shows another key. */
 static bool is_refused(const struct schema_key *key)
 {
     return key->type == SCHEMA_LATER || strncmp(key->example, key->name, strlen(key->name)) != 0;

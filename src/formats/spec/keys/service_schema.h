@@ -4,11 +4,11 @@
  * (formats/spec/schema.h). */
 #include "lib/base/buf.h"
 
-/* A JSON Schema, draft 7. It accepts every valid file, and finds unknown keys and most wrong types. `compose`: it is
- * for a Compose file, and checks only the x-kith of its services. */
+/* Writes a JSON Schema, draft 7. It accepts every valid file, and detects unknown keys and most wrong types. With
+ * `compose`, the schema is for a Compose file, and checks only the x-kith of its services. */
 void service_schema_json(struct buf *out, bool compose);
 
-/* docs/reference/service-keys.md. */
+/* Writes the contents of docs/reference/service-keys.md. */
 void service_schema_markdown(struct buf *out);
 
 #endif

@@ -24,7 +24,7 @@ static const struct schema_key dependency_keys[] = {
 const struct schema stack_dependency_schema = {"a dependency", "depends_on.", dependency_keys,
                                                SCHEMA_COUNT(dependency_keys)};
 
-/* As Compose has the names of services. */
+/* Accepts the service names that Compose allows. */
 static bool is_short_name(struct bytes name)
 {
     for (size_t i = 0; i < name.len; i++) {
@@ -109,7 +109,7 @@ void stack_keys_complete(struct schema_context *c, struct service_spec *spec,
 
 void stack_keys_write(struct buf *out, const struct service_spec *spec)
 {
-    /* A full name without its prefix gives the same full name again. */
+    /* Strip the stack prefix from dependencies. Reading the file adds it again. */
     size_t prefix = spec->stack.name.len ? spec->stack.name.len + 1 : 0;
 
     if (prefix) {

@@ -21,11 +21,11 @@ void stack_keys_read_stack(struct schema_context *c, const struct schema_key *ke
 void stack_keys_read_depends_on(struct schema_context *c, const struct schema_key *key,
                                 const struct yaml_node *node, void *field);
 
-/* After all keys were read: checks the service's name, and makes the names full ones. */
+/* Call after all keys are read. Validates the service's name, and expands names within a stack to full names. */
 void stack_keys_complete(struct schema_context *c, struct service_spec *spec,
                          const struct yaml_node *document);
 
-/* The lines `service`, `stack` and `depends_on`. */
+/* Writes the keys `service`, `stack` and `depends_on`. */
 void stack_keys_write(struct buf *out, const struct service_spec *spec);
 
 extern const struct schema stack_dependency_schema;
