@@ -46,8 +46,9 @@ static bool same(const struct key32 *a, const struct key32 *b)
     return bytes_equal(bytes_of(a->b, sizeof(a->b)), bytes_of(b->b, sizeof(b->b)));
 }
 
-/* The chain is broken before the last line. Either that line's `prev` was changed or the line before it was: what
- * others say that its hash is tells which. NULL: nobody says. */
+/* Reports a break in the hash chain before the last line, if there is one. Either that line's `prev` or the line
+ * before it was changed. `hash` decides which: it is the last line's hash according to a head or the next line, or
+ * NULL if unknown. */
 static void blame_break(struct audit_check *c, const struct key32 *hash)
 {
     if (c->broken)
@@ -79,7 +80,7 @@ static void check_order(struct audit_check *c, const struct audit_head *head)
     c->heads++;
 }
 
-/* Of the last line. The lines up to `good` are known to be as they were. */
+/* Checks a head that signs the last line read. The lines up to `good` are known to be unchanged. */
 static void check_head(struct audit_check *c, const struct audit_head *head, uint64_t good)
 {
     blame_break(c, &head->of.hash);
@@ -100,7 +101,7 @@ static void check_held(struct audit_check *c)
 
     for (; c->held_at < c->held_n && c->held[c->held_at].of.number <= c->end.number; c->held_at++) {
         if (c->held[c->held_at].of.number < c->end.number)
-            continue; /* of lines that are kept no more */
+            continue; /* signs a line that is no longer retained */
         check_head(c, &c->held[c->held_at], good);
         c->held_to = c->end.number;
     }
@@ -153,7 +154,7 @@ static void check_next(struct audit_check *c, const struct audit_line *line)
         check_head_line(c, line);
 }
 
-/* False: this is the first line to be checked, or a later one. */
+/* Skips the leading lines that are older than `since`. Returns false if the line must be checked. */
 static bool pass_over(struct audit_check *c, struct bytes text)
 {
     struct audit_line line;
@@ -161,7 +162,7 @@ static bool pass_over(struct audit_check *c, struct bytes text)
     if (!c->since.s[0] || (c->first && !c->passes))
         return false;
     if (!audit_line_read(&line, text))
-        return true; /* if it is a late one, the next does not follow */
+        return true; /* if the line was in the checked range, the next one will break the chain */
     c->passes = is_too_early(c, line.time);
     if (c->passes) {
         c->passed = true;

@@ -13,31 +13,33 @@
  */
 #include "core/audit/audit_head.h"
 
-struct audit_check {         /* a zeroed one is valid */
-    struct audit_time since; /* set before all else; empty: from the beginning */
-    bool passes, passed;     /* lines before then: it is still among them; there were some */
-    struct audit_head *held; /* elsewhere, by number */
+struct audit_check {         /* zero-initialize before use */
+    struct audit_time since; /* set before any call; empty to check the whole log */
+    /* Still skipping lines older than `since`; at least one line was skipped. */
+    bool passes, passed;
+    struct audit_head *held; /* heads from outside the log, sorted by line number; owned */
     uint32_t held_n, held_at;
     struct audit_chain end;
-    uint64_t first;      /* the number of the first line; 0: none was read */
-    uint64_t unreadable; /* lines before it */
+    uint64_t first;      /* number of the first line; 0 if none was read */
+    uint64_t unreadable; /* count of lines that could not be parsed */
     uint64_t kept_from;
-    bool broken;               /* the last line has not the hash of the one before, */
-    struct key32 mended;       /* and with that it would have this one itself */
-    struct audit_head latest;  /* of the good heads, the one that was signed last, */
-    uint64_t latest_from;      /* and the first line that it added */
-    uint64_t heads, signed_to; /* good heads, and the last line that they cover; */
-    uint64_t held_to;          /* that those from elsewhere cover */
-    uint64_t bad;              /* the first bad line; 0: none so far */
-    struct buf why;            /* a sentence about it */
+    bool broken; /* the last line's `prev` is not the hash of the line before it */
+    /* If broken: the hash that the last line would have with the correct `prev`. */
+    struct key32 mended;
+    struct audit_head latest;  /* the most recently signed valid head */
+    uint64_t latest_from;      /* first line that the last checked head added to the signed range */
+    uint64_t heads, signed_to; /* number of valid heads, and the last line that they cover */
+    uint64_t held_to;          /* last line that an external head covers */
+    uint64_t bad;              /* the first bad line; 0 if none so far */
+    struct buf why;            /* describes the bad line */
 };
 
 void audit_check_deinit(struct audit_check *c);
 
-/* A head of this log from elsewhere; all of them before the first line. */
+/* Adds a head of this log that was stored elsewhere. Add all such heads before the first line. */
 void audit_check_hold(struct audit_check *c, const struct audit_head *head);
 void audit_check_line(struct audit_check *c, struct bytes text);
-/* There are no more. */
+/* Runs the final checks. Call after the last line. */
 void audit_check_end(struct audit_check *c);
 
 #endif

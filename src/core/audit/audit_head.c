@@ -32,7 +32,7 @@ void audit_head_write(struct buf *out, const struct ulid *node, const struct aud
     buf_deinit(&name);
 }
 
-/* The next line behind its label; empty: it has another one. */
+/* Consumes the next line and returns its text after `label`; empty if the label does not match. */
 static struct bytes take_line(struct bytes *rest, const char *label)
 {
     struct bytes line, begin = bytes_str(label);
@@ -59,7 +59,7 @@ bool audit_head_read(struct audit_head *ret, struct bytes note)
 
     if (time.len != sizeof(ret->time.s) - 1)
         return false;
-    for (size_t i = 0; i < time.len; i++) { /* it is quoted in what people are told */
+    for (size_t i = 0; i < time.len; i++) { /* the time is quoted in messages for users */
         if (time.data[i] <= ' ' || time.data[i] > 'Z')
             return false;
         ret->time.s[i] = (char)time.data[i];

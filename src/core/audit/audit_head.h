@@ -22,12 +22,12 @@ struct audit_head {
     struct key32 key;
 };
 
-/* The pair that a host signs heads with, and nothing else: it follows from the secret of its identity. */
+/* Derives the key pair that a host uses only to sign heads, from the secret key of its identity. */
 void audit_head_pair(struct sign_pair *ret, struct bytes secret, const struct ulid *node);
 
 void audit_head_write(struct buf *out, const struct ulid *node, const struct audit_chain *of,
                       int64_t wall_ms, const struct sign_pair *pair);
-/* False: it is no head, or its signature is wrong. */
+/* Returns false if the note is not a head or its signature is invalid. */
 bool audit_head_read(struct audit_head *ret, struct bytes note);
 
 #endif

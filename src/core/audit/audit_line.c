@@ -9,10 +9,10 @@
 #include <sodium.h>
 #include <string.h>
 
-#define TEXT_MAX   448u /* bytes of one text, before its escapes */
+#define TEXT_MAX   448u /* bytes per string, before escaping */
 #define HEX_BYTES  (2 * sizeof(struct key32))
 #define TIME_BYTES (sizeof(struct audit_time) - 1)
-#define LAST_MS    INT64_C(253402300799999) /* of the year 9999 */
+#define LAST_MS    INT64_C(253402300799999) /* end of the year 9999 */
 
 static void put_digits(char *at, size_t width, int64_t number)
 {
@@ -171,7 +171,7 @@ static struct bytes take_digits(struct bytes *rest)
     return take(rest, len);
 }
 
-/* Up to the quote that ends it, which is taken as well. */
+/* Consumes a JSON string and its closing quote. Returns the content, still escaped. */
 static struct bytes take_text(struct bytes *rest)
 {
     size_t len = 0;
@@ -256,7 +256,8 @@ struct key32 audit_line_hash_after(const struct audit_line *line, const struct k
     return ret;
 }
 
-/* What follows ,"NAME": in it. No text can look like that, since its quotes are escaped. */
+/* Returns the text after ,"NAME": in the line. A string value cannot contain that sequence, because its quotes are
+ * escaped. */
 static struct bytes behind(const struct audit_line *line, const char *name)
 {
     struct bytes rest = line->text;
@@ -292,7 +293,7 @@ void audit_line_note(struct buf *out, const struct audit_line *line)
         buf_byte(out, skip(&rest, "\\n") ? '\n' : take(&rest, 1).data[0]);
 }
 
-/* ---- which are wanted ---- */
+/* ---- filtering ---- */
 
 void audit_filter_init(struct audit_filter *ret, const struct get_audit *question)
 {
@@ -316,7 +317,7 @@ static bool cut_star(struct bytes *text)
     return has;
 }
 
-/* A line about everything, `*`, is no answer to a question about one thing. */
+/* A line whose object is `*` (everything) does not match a query for a specific object. */
 static bool overlaps(struct bytes wanted, struct bytes object)
 {
     const uint8_t *colon = object.len ? memchr(object.data, ':', object.len) : NULL;

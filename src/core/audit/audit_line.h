@@ -13,70 +13,71 @@
 #include "lib/base/buf.h"
 #include "lib/base/ulid.h"
 
-#define AUDIT_LINE_OBJECTS 32u     /* in one line */
-#define AUDIT_LINE_MAX     131072u /* bytes; more than the longest names can make */
+#define AUDIT_LINE_OBJECTS 32u     /* maximum per line */
+#define AUDIT_LINE_MAX     131072u /* bytes; exceeds the longest line that can be written */
 
-#define AUDIT_VERB_HEAD   "head"   /* it has the signed head of the line before */
-#define AUDIT_VERB_ROTATE "rotate" /* it says from which line on the log is kept */
-#define AUDIT_VERB_CROSS  "cross"  /* what left for another cluster, or was held back */
+#define AUDIT_VERB_HEAD   "head"   /* the line holds the signed head of the previous line */
+#define AUDIT_VERB_ROTATE "rotate" /* the line names the first line that is still retained */
+/* The line records data sent to, or withheld from, another cluster. */
+#define AUDIT_VERB_CROSS "cross"
 
-struct audit_time { /* a value: RFC 3339 in UTC, so that texts compare as times do */
+struct audit_time { /* RFC 3339 in UTC, so string order is time order */
     char s[25];
 };
 struct audit_time audit_time_of(int64_t wall_ms);
 
-/* The end of a log; a zeroed one is that of an empty log. */
+/* The end of a log's hash chain. All zeros for an empty log. */
 struct audit_chain {
     uint64_t number;
-    struct key32 hash, prev; /* of its last line, and of the one before */
+    struct key32 hash, prev; /* hashes of the last line and of the line before it */
 };
 
-/* What a line says. Texts may be any bytes; those that are too long are cut. */
+/* The content of a line. Strings may hold any bytes, and are truncated if too long. */
 struct audit_entry {
     int64_t wall_ms;
     struct ulid node, trace;
     struct bytes verb, host, who, from, rule, result;
     const struct bytes *objects;
     uint32_t objects_n; /* AUDIT_LINE_OBJECTS at most */
-    /* These are left out where they are empty or 0. */
+    /* Optional fields, omitted if empty or 0. */
     struct bytes accessor, right, why, detail, place, note;
     struct ulid command;
     uint64_t count, bytes, kept_from;
 };
 
-/* Appends the line that follows *chain, which moves on. */
+/* Appends the line that follows *chain, and advances *chain. */
 void audit_line_write(struct buf *out, struct audit_chain *chain, const struct audit_entry *e);
 
-/* How a line begins; it points into the line. */
+/* The parsed leading fields of a line. Borrows from the line's text. */
 struct audit_line {
-    struct bytes text; /* all of it, with its newline */
+    struct bytes text; /* the whole line, with its newline */
     uint64_t number;
     struct key32 prev;
     struct bytes time, node, verb;
 };
 
-/* Takes the first line off *rest; the last one may have no newline. False: nothing is left. */
+/* Consumes the first line of *rest. The last line may lack its newline. Returns false if *rest is empty. */
 bool audit_line_next(struct bytes *rest, struct bytes *ret);
-/* False: it is no such line. */
+/* Returns false if the text is not a valid audit line. */
 bool audit_line_read(struct audit_line *ret, struct bytes text);
-/* The end of a log of which this is the last line. */
+/* Returns the chain state of a log that ends with this line. */
 struct audit_chain audit_line_chain(const struct audit_line *line);
-/* The hash that it would have with another `prev`. */
+/* Returns the hash that the line would have with a different `prev`. */
 struct key32 audit_line_hash_after(const struct audit_line *line, const struct key32 *prev);
 
-/* A text as the line has it, with its escapes; a number. Empty and 0: it has none of that name. */
+/* Return a string field (still escaped) or a number field; empty or 0 if the field is missing. */
 struct bytes audit_line_text(const struct audit_line *line, const char *name);
 uint64_t audit_line_number(const struct audit_line *line, const char *name);
-/* Appends the note of a head's line as it was signed. */
+/* Appends the unescaped signed note of a `head` line. */
 void audit_line_note(struct buf *out, const struct audit_line *line);
-/* False: it is no number as lines and heads have them. */
+/* Parses a decimal number of at most 18 digits. Returns false on any other text. */
 bool audit_line_read_number(uint64_t *ret, struct bytes text);
 
-/* Which lines somebody wants. An object with a * at its end stands for all that begin so, in a line as well; one
- * without a colon for that name of any kind. */
+/* Selects lines for a query. An object that ends in * matches by prefix, whether in the filter or in a line. A
+ * filter object without a colon matches that name in any kind of object. */
 struct audit_filter {
     enum audit_part part;
-    struct buf who, object; /* as lines have them */
+    struct buf who, object; /* escaped as in a line */
     struct audit_time since;
 };
 

@@ -72,7 +72,8 @@ void audit_verifier_end_log(struct audit_verifier *v, const char *obstacle)
     v->reading = false;
 }
 
-/* A line whose node was changed still follows the one before it, and stays in that log. */
+/* Starts a new log when the node id changes. A line whose node id was tampered with still chains to the previous
+ * line, so it stays in the current log. */
 static void select_log(struct audit_verifier *v, struct bytes text)
 {
     struct audit_line line;

@@ -6,16 +6,16 @@
  */
 #include "core/audit/audit_check.h"
 
-struct audit_verifier { /* a zeroed one is valid; check.since may be set at first */
+struct audit_verifier { /* zero-initialize, then optionally set check.since */
     bool mixed;         /* the lines of several hosts follow each other, as in an export */
-    /* Called for a good log of which none of the trusted heads covers a line. Required if there are such heads. */
+    /* Called for a valid log if no trusted head covers any of its lines. Required if trusted_n is not 0. */
     void (*on_uncovered)(struct bytes host);
 
-    struct audit_head *heads; /* of all logs, apart from those within the logs */
+    struct audit_head *heads; /* heads supplied from outside the logs, for all hosts */
     size_t heads_n;
-    size_t trusted_n; /* the caller sets it: the first so many heads are from the user */
+    size_t trusted_n; /* set by the caller: the first trusted_n heads come from the user */
 
-    bool reading; /* a log has begun, and these two belong to it */
+    bool reading; /* a log is in progress; `current` and `check` belong to it */
     struct audit_verdict current;
     struct audit_check check;
 
@@ -31,9 +31,9 @@ bool audit_verifier_add_heads(struct audit_verifier *v, struct bytes notes);
 
 /* Begins the log of a known host. Without this call, the first valid line begins a log. */
 void audit_verifier_begin_log(struct audit_verifier *v, const struct ulid *node, struct bytes host);
-/* Whole lines. */
+/* `lines` must hold only complete lines. */
 void audit_verifier_add_lines(struct audit_verifier *v, struct bytes lines);
-/* Adds the verdict. `obstacle` says why the log cannot be verified to its end, or is NULL. */
+/* Adds the current log's verdict. `obstacle` is the reason why the log cannot be verified to its end, or NULL. */
 void audit_verifier_end_log(struct audit_verifier *v, const char *obstacle);
 
 /* Adds a bad verdict for each host that has a head, but no log: it was truncated before its first line. */

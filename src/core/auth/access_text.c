@@ -10,7 +10,8 @@ static bool has_names(enum object_kind kind)
     return kind != OBJECT_KIND_CLUSTER && kind != OBJECT_KIND_ACCESS;
 }
 
-/* False: none has this name. The first of an enum here is none that people write. */
+/* Looks up an enum value by name, and returns false if there is none. Skips the first value, which users cannot
+ * write here. */
 static bool read_name(const struct wire_enum *names, struct bytes text, uint32_t *ret)
 {
     for (uint32_t i = 1; i < names->values_n; i++) {

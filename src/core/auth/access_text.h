@@ -6,17 +6,18 @@
  */
 #include "core/auth/authority.h"
 
-/* *ret points into the text. NULL, or what to write instead (static). */
+/* *ret borrows from `text`. Returns NULL on success, or a static error message. */
 const char *access_read_object(struct access_object *ret, struct bytes text);
-/* One of the five; false: none. */
+/* Parses the name of a permission other than `deny`. Returns false on any other text. */
 bool access_read_right(enum access_right *ret, struct bytes text);
-/* NULL, or why a role cannot be called so (static). */
+/* Returns NULL if the name is valid, or a static error message. */
 const char *access_check_role_name(struct bytes name);
 
 void access_print_object(struct buf *out, const struct access_object *object);
-/* "write on key:shop/cart" */
+/* Example output: "write on key:shop/cart". */
 void access_print_rule(struct buf *out, const struct access_rule *rule);
-/* One sentence: who may or may not do what, and by which rule. Names of keys may be no text: wire_text_make() it. */
+/* Appends one sentence that explains the verdict and names the deciding rule. KV keys may hold arbitrary bytes, so
+ * pass the result through wire_text_make(). */
 void access_explain(struct buf *out, const struct authority_subject *who,
                     const struct access_rule *need, const struct authority_verdict *verdict);
 

@@ -14,7 +14,7 @@ struct access_object authority_all(enum object_kind kind)
     return (struct access_object){.kind = kind, .prefix = true};
 }
 
-/* ---- one name ---- */
+/* ---- a single name ---- */
 
 static bool is_separator(uint8_t c)
 {
@@ -33,8 +33,8 @@ static bool begins(enum object_kind kind, struct bytes name, struct bytes begin)
     return true;
 }
 
-/* How closely a rule fits; 0: not at all. An object with `prefix` stands here for a name that goes on in a way that no
- * rule speaks of. */
+/* Returns how specifically a rule's object matches; 0 for no match. Here an object with `prefix` represents a name
+ * with that prefix that no more specific rule matches. */
 static size_t fit(const struct access_object *on, const struct access_object *object)
 {
     if (on->kind == OBJECT_KIND_ANY)
@@ -56,7 +56,7 @@ static size_t fit(const struct access_object *on, const struct access_object *ob
     return root ? 2 + on->name.len : 0;
 }
 
-/* The same for a stack, or for a service of the stack `stack`. */
+/* Like match_score(), for a stack or for a service of the stack `stack`. */
 static size_t fit_in_stack(const struct access_rule *rule, const struct access_object *object,
                            const struct access_object *stack)
 {
@@ -65,7 +65,7 @@ static size_t fit_in_stack(const struct access_rule *rule, const struct access_o
     if (on->kind == OBJECT_KIND_STACK) {
         size_t how = fit(on, stack);
 
-        return how && on->prefix ? how + 1 : how; /* stack:* is closer than service:* */
+        return how && on->prefix ? how + 1 : how; /* stack:* is more specific than service:* */
     }
     if (on->kind != OBJECT_KIND_SERVICE)
         return on->kind == OBJECT_KIND_ANY;
@@ -74,7 +74,7 @@ static size_t fit_in_stack(const struct access_rule *rule, const struct access_o
     return rule->may == ACCESS_RIGHT_DENY && fit(on, object) ? SIZE_MAX : 0;
 }
 
-/* The rule of one role, or of all policies, that fits best so far. */
+/* The best matching rule so far, within one role or across all policies. */
 struct choice {
     size_t fit;
     struct access_rule rule;
@@ -147,18 +147,19 @@ static bool allows(const struct choice *c, enum access_right right)
     return c->fit && c->rule.may != ACCESS_RIGHT_DENY && c->rule.may >= right;
 }
 
-/* ---- all names that begin alike ---- */
+/* ---- all names with a prefix ---- */
 
-/* Names are decided alike unless a rule tells them apart, so it is enough to ask about those that rules speak of. *ret
- * becomes the first choice that refuses. */
+/* Names get the same verdict unless a rule distinguishes them, so it is enough to check the objects that the rules
+ * name. Sets *ret to the first match that refuses. */
 static void ask_below(const struct authority_subject *who, enum access_right right,
                       const struct access_object *object, const struct access_rule *rules,
                       uint32_t n, struct choice *ret)
 {
     for (uint32_t i = 0; i < n && allows(ret, right); i++) {
         const struct access_object *on = &rules[i].on;
+        /* Service:* includes the services of all stacks. */
         bool stacks = on->kind == OBJECT_KIND_STACK && object->kind == OBJECT_KIND_SERVICE &&
-                      !object->name.len; /* all services are those of all stacks too */
+                      !object->name.len;
 
         if (!stacks && (on->kind != object->kind || !begins(on->kind, on->name, object->name)))
             continue;
@@ -284,9 +285,9 @@ bool authority_keeps_pace(const struct authority_subject *who, kith_time now_us)
            token_bucket_take(who->pace, rate, now_us, 1, /* reserve_permille= */ 0);
 }
 
-/* ---- which frames ---- */
+/* ---- protocol check ---- */
 
-/* Verbs as bits, so that what a kind may do is one line. */
+/* Sets of verbs are bit masks. */
 #define BIT(verb) (1u << (verb))
 
 static const uint32_t people = BIT(AUTHORITY_HELLO) | BIT(AUTHORITY_READ) | BIT(AUTHORITY_LOGS) |

@@ -21,82 +21,86 @@
 #include "core/wire/gen/trust.h"
 #include "lib/base/token_bucket.h"
 
-#define AUTHORITY_ROLES_MAX 128u /* of one principal, with all that they include */
+#define AUTHORITY_ROLES_MAX 128u /* per principal, counting included roles */
 
-/* A role as one principal has it. */
+/* One role of a principal. */
 struct authority_role {
     struct bytes name;
-    const struct role_row *row; /* NULL: it has no rules but those that go with its name */
-    /* Of app:NAME and host:NAME: it may write this, and see all services (and of a service, all hosts). Else of kind
-     * any. */
+    const struct role_row *row; /* NULL if the role has only the rules that its name implies */
+    /* For app:NAME and host:NAME: the service or host that the role may write. Both may see all services, and
+     * app:NAME may also see all hosts. For other roles the kind is OBJECT_KIND_ANY. */
     struct access_object identity;
 };
 
 struct rolebook;
 
-struct authority_subject { /* borrows from the rolebook, until that changes */
+/* A principal. Borrows from the rolebook, and is valid until the rolebook changes. */
+struct authority_subject {
     struct bytes name;
     const struct rolebook *book;   /* NULL: no service belongs to a stack */
-    const struct token_row *token; /* NULL: it has none */
+    const struct token_row *token; /* NULL if the principal has no token */
     struct access_limits limits;
-    struct token_bucket *pace; /* of its requests; NULL: they are not counted */
+    struct token_bucket *pace; /* limits the request rate; NULL for no limit */
     uint32_t roles_n;
     struct authority_role roles[AUTHORITY_ROLES_MAX];
 };
 
 struct authority_verdict {
     bool allowed;
-    struct bytes role;       /* as people know it; empty: no rule is about the object */
-    struct access_rule rule; /* of that role, which decided */
+    struct bytes role;       /* display name; empty if no rule matches the object */
+    struct access_rule rule; /* the deciding rule of that role */
 };
 
-/* Of an object with `prefix` the question is about every name that begins so, whether there is such a thing or not.
- * In the names of topics . and / are the same, and a rule about `a.*` is about `a` too. `why` may be NULL. */
+/* Returns whether `who` has the permission on the object. If `object.prefix` is set, it must hold for every name
+ * with that prefix, existing or not. In topic names . and / are equivalent, and a rule for `a.*` also covers `a`.
+ * `why` may be NULL. */
 bool may(const struct authority_subject *who, enum access_right right, struct access_object object,
          struct authority_verdict *why);
 
-/* One thing; all of a kind, or with OBJECT_KIND_ANY all there is. */
+/* Construct a single object, or all objects of a kind (everything for OBJECT_KIND_ANY). */
 struct access_object authority_one(enum object_kind kind, struct bytes name);
 struct access_object authority_all(enum object_kind kind);
 
-/* All topics that a pattern or a subject can stand for: those that begin as it does up to its first wildcard. */
+/* Returns an object that covers all topics that a pattern or NATS subject can match: its prefix up to the first
+ * wildcard. */
 struct access_object authority_topics(struct bytes pattern);
-/* The same of a subscription, in which `a.#` stands for `a` too. Returns how many objects that takes. */
+/* Like authority_topics(), for a subscription, where `a.#` also matches `a`. Returns the number of objects. */
 uint32_t authority_heard(struct bytes pattern, struct access_object ret[2]);
-/* It may read all of these. */
+/* Returns whether `who` may read all topics that the patterns match. */
 bool authority_hears(const struct authority_subject *who, const struct bytes *patterns, uint32_t n);
 
-/* With the rules that go with its name, and as a policy where it is read as one; in mem. */
+/* Returns the role for display, allocated in `mem`. Adds the rules that its name implies, and sets `policy` if it is
+ * evaluated as a policy. */
 struct role_row authority_role_shown(const struct authority_role *role, struct arena *mem);
 
-/* It may do everything to everything. */
+/* Returns whether `who` has every permission on every object. */
 bool authority_is_admin(const struct authority_subject *who);
-/* Counts a request. False: it is one more than its roles allow in a second. */
+/* Counts a request. Returns false if it exceeds the per-second limit of the principal's roles. */
 bool authority_keeps_pace(const struct authority_subject *who, kith_time now_us);
 
-/* ---- which frames ---- */
+/* ---- protocol check ---- */
 
 enum authority_verb {
-    AUTHORITY_NOTHING,   /* no verb of ours: refused to everyone */
-    AUTHORITY_HELLO,     /* ask to be admitted, or show a token */
+    AUTHORITY_NOTHING,   /* unknown message: always refused */
+    AUTHORITY_HELLO,     /* request admission, or present a token */
     AUTHORITY_GOSSIP,    /* membership, records, repair */
-    AUTHORITY_FORWARD,   /* hand on a client's request; what is in it is asked about again */
-    AUTHORITY_ANSWER,    /* answer what was asked */
+    AUTHORITY_FORWARD,   /* forward a client's request, whose own kind is checked too */
+    AUTHORITY_ANSWER,    /* respond to a request */
     AUTHORITY_READ,      /* members, services, instances, events, ... */
-    AUTHORITY_LOGS,      /* read what an instance printed: it may hold secrets */
+    AUTHORITY_LOGS,      /* read an instance's output, which may hold secrets */
     AUTHORITY_APPLY,     /* run programs on the cluster's hosts */
     AUTHORITY_CHANGE,    /* scale, stop, start, restart, rm */
-    AUTHORITY_REGISTER,  /* say that a service answers somewhere, or no longer does */
-    AUTHORITY_KEYS,      /* change keys, open and end sessions */
-    AUTHORITY_BACKUP,    /* have the peer write its registry into a file of its host */
+    AUTHORITY_REGISTER,  /* register or deregister an endpoint */
+    AUTHORITY_KEYS,      /* change KV keys, open and close sessions */
+    AUTHORITY_BACKUP,    /* write the cluster state to a file on the host */
     AUTHORITY_HALT,      /* stop everything, daemons included */
-    AUTHORITY_MEMBER,    /* this peer joins or leaves */
+    AUTHORITY_MEMBER,    /* make this host join or leave */
     AUTHORITY_FORGET,    /* drop a dead member, revoke its key */
     AUTHORITY_PUBLISH,   /* send messages on topics */
-    AUTHORITY_SUBSCRIBE, /* and get them */
+    AUTHORITY_SUBSCRIBE, /* receive messages on topics */
 };
 
-/* Whether this kind of connection sends such frames. What is not listed is refused. */
+/* Returns whether this kind of connection may send this class of frame. Denies by default. */
 bool authority_sends(enum principal_kind kind, enum authority_verb verb);
 
 /* The `sender` of a message in proto/, or AUTHORITY_NOTHING for an unknown kind. A `change` with stop_all is

@@ -5,7 +5,7 @@
 #include <sodium.h>
 #include <string.h>
 
-/* Of bytes only, so there is nothing between them. */
+/* Contains only byte arrays, so it has no padding. */
 struct content {
     struct bearer_place place;
     struct bearer_secret secret;

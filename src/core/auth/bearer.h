@@ -13,44 +13,45 @@
 
 struct bearer_place {
     struct ulid cluster;
-    struct key32 ring_public; /* zero: the cluster runs without keys */
+    struct key32 ring_public; /* zero if the cluster runs without keys */
 };
 
 struct bearer_secret {
     uint8_t b[24];
 };
 
-struct bearer_uuid { /* a value, for printing */
+struct bearer_uuid { /* a NUL-terminated string, returned by value */
     char s[37];
 };
 
 enum bearer_problem {
     BEARER_GOOD,
     BEARER_UNKNOWN,
-    BEARER_DAMAGED, /* it begins as one of Kith's does, and is none */
-    BEARER_FOREIGN, /* of another cluster */
+    BEARER_DAMAGED, /* has Kith's prefix, but is malformed */
+    BEARER_FOREIGN, /* belongs to another cluster */
     BEARER_EXPIRED,
     BEARER_REVOKED,
 };
 
-/* For people: what is wrong, and what to do. */
+/* Returns a static error message for users. */
 const char *bearer_problem_text(enum bearer_problem problem);
 
 void bearer_print(struct buf *out, const struct bearer_place *place,
                   const struct bearer_secret *secret);
-/* False: it is none that Kith made. */
+/* Returns false if the text is not in Kith's token format. */
 bool bearer_read(struct bearer_place *ret_place, struct bearer_secret *ret, struct bytes text);
 
 struct key32 bearer_hash(const struct bearer_secret *secret);
-/* Of a token as somebody brings it, whoever made it. BEARER_GOOD, BEARER_DAMAGED or BEARER_FOREIGN. */
+/* Hashes a presented token, whether or not Kith created it. Returns BEARER_GOOD, BEARER_DAMAGED or BEARER_FOREIGN. */
 enum bearer_problem bearer_hash_text(struct key32 *ret, struct bytes text,
                                      const struct ulid *cluster);
 
-/* The secret of the process of an instance that was started then, by a key of its host. */
+/* Derives the token secret for one start of an instance from a key of its host. */
 struct bearer_secret bearer_of_instance(const struct key32 *key, const struct ulid *instance,
                                         int64_t started_ms);
 
-/* A UUID that follows from these bytes and tells nothing of them: the accessor of a hash, the ID of a name. */
+/* Derives a UUID by hashing, so it reveals nothing about the input. Used for a token's accessor and for the ID of a
+ * name. */
 struct bearer_uuid bearer_uuid(struct bytes of);
 
 #endif

@@ -8,10 +8,10 @@
 
 #define DOMAIN "messages.kith"
 
-/* The first bits of what is written: S for a seed, U for a user. */
+/* The nkey type prefixes. In base32 they read S for a seed and U for a user. */
 #define PREFIX_SEED (18 << 3)
 #define PREFIX_USER (20 << 3)
-#define SEED_DIGITS 58 /* of 36 bytes in base32 */
+#define SEED_DIGITS 58 /* 36 bytes in base32 */
 
 void bus_keys_derive(struct key32 *ret, const struct key32 *ring_secret)
 {
@@ -76,7 +76,7 @@ void bus_keys_print(struct buf *out, const struct key32 *key, bool is_seed)
     keys_wipe(raw, sizeof(raw));
 }
 
-/* Digits that are none count as 0: the CRC tells. */
+/* An invalid digit decodes as 0, and is left to the CRC check. */
 static uint32_t digit(uint8_t c)
 {
     return (uint32_t)(c >= 'A' && c <= 'Z' ? c - 'A' : c >= '2' && c <= '7' ? c - '2' + 26 : 0);
@@ -188,7 +188,8 @@ static size_t read_address(uint8_t ret[16], struct bytes text)
 
 void bus_keys_certificate(struct buf *out, const struct key32 *bus, struct bytes address)
 {
-    /* Some clients look for the second when they connect by address (Node's do), and DNS tells the first. */
+    /* The first name is the one in DNS. Some clients, such as Node's, expect "localhost" when they connect by
+     * address. */
     const struct bytes names[] = {bytes_str("kith-nats.service.kith"), bytes_str("localhost")};
     uint8_t raw[16];
     size_t len = address.len ? read_address(raw, address) : 0;

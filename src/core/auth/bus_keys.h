@@ -11,20 +11,20 @@
 
 void bus_keys_derive(struct key32 *ret, const struct key32 *ring_secret);
 
-/* Append what stands for the user `name`: U... for servers, SU... for its client, which is a secret. */
+/* Append the nkey of the user `name`: the public key (U...) for servers, or the secret seed (SU...) for the client. */
 void bus_keys_user(struct buf *out, const struct key32 *bus, struct bytes name);
 void bus_keys_seed(struct buf *out, const struct key32 *bus, struct bytes name);
 
-/* The same user by name and password, for MQTT, whose clients cannot sign. */
+/* Appends the user's password for MQTT, whose clients cannot sign. */
 void bus_keys_password(struct buf *out, const struct key32 *bus, struct bytes name);
 
-/* An nkey as NATS writes it. */
+/* Appends a key in the nkey text format. */
 void bus_keys_print(struct buf *out, const struct key32 *key, bool is_seed);
-/* The other way round, for a client that signs with it. False: it is no user's seed. */
+/* Parses the seed that a client signs with. Returns false if the text is not a user seed. */
 bool bus_keys_read_seed(struct key32 *ret, struct bytes text);
 
-/* Append a certificate as text: the authority's, and with its secret key the one of the server at `address`, an IP
- * address; the latter appends nothing when it is none. */
+/* bus_keys_ca() appends the CA certificate as PEM. bus_keys_certificate() appends the secret key and certificate of
+ * the server at `address`, or nothing if `address` is not an IP address. */
 void bus_keys_authority(struct buf *out, const struct key32 *bus);
 void bus_keys_certificate(struct buf *out, const struct key32 *bus, struct bytes address);
 

@@ -4,17 +4,17 @@
 
 #include <string.h>
 
-#define LATER      "later" /* later.SUBJECT goes with SUBJECT, and is nobody's by itself */
-#define SPOTS_EACH 3u      /* that follow from one rule or name */
+#define LATER      "later" /* later.SUBJECT is granted together with SUBJECT, never on its own */
+#define SPOTS_EACH 3u      /* maximum number of scopes per rule or named topic */
 
-/* A topic, or all that begin alike, where the verdict may be another one than around it. */
+/* A topic or topic prefix whose verdict may differ from that of the enclosing prefix. */
 struct spot {
-    struct bytes name; /* with dots between its words */
+    struct bytes name; /* separators normalized to dots */
     bool prefix;
-    struct bytes subject; /* that stands for just that; empty: there is none */
-    bool allowed;         /* of a prefix: as far as no other spot lies below */
-    bool deniable;        /* it is not allowed, nothing below it is, and a subject says so */
-    bool given;           /* its subject is allowed, with denials below */
+    struct bytes subject; /* the exactly equivalent NATS subject; empty if there is none */
+    bool allowed;         /* for a prefix, ignores the scopes nested in it */
+    bool deniable;        /* has a subject, and neither it nor any nested scope is allowed */
+    bool given;           /* allowed, has a subject, and every refused nested scope is deniable */
 };
 
 struct spots {
@@ -63,7 +63,7 @@ static void add_spot(struct spots *s, struct bytes name, bool prefix)
     s->items[s->count++] = one;
 }
 
-/* A rule about `a.*` is about `a`, too; and of `ab*` subjects can say `ab` and `ab.>`. */
+/* A rule for `a.*` also covers `a`. Of `ab*`, NATS subjects can express only `ab` and `ab.>`. */
 static void add_topics(struct spots *s, const struct access_object *on)
 {
     struct bytes name = joined(on->name, "", s->mem);
@@ -76,7 +76,7 @@ static void add_topics(struct spots *s, const struct access_object *on)
         add_spot(s, joined(name, ".", s->mem), /* prefix= */ true);
 }
 
-/* Writes the objects of its rules of this kind to `ret`, if that is not NULL. Returns how many there are. */
+/* Counts the principal's rules for this kind of object. Also writes their objects to `ret` unless it is NULL. */
 static uint32_t find_rules(const struct authority_subject *who, enum object_kind kind,
                            struct access_object *ret)
 {
@@ -94,7 +94,8 @@ static uint32_t find_rules(const struct authority_subject *who, enum object_kind
     return n;
 }
 
-/* Who names a topic gets all with the same first word where it may have them, so servers need not be told of each. */
+/* Naming a topic also grants the permitted topics with the same first word, so the servers need no update for each
+ * new topic. */
 static struct spots find_spots(const struct authority_subject *who,
                                const struct access_object *named, uint32_t named_n,
                                struct arena *mem)
@@ -137,7 +138,7 @@ static void judge_spots(struct spots *s, const struct authority_subject *who,
     struct spot *end = s->items + s->count;
 
     for (struct spot *one = s->items; one < end; one++) {
-        /* No rule has a star in its name, so this one goes on in a way that none speaks of. */
+        /* No rule has a star in its name, so this name matches the prefix but no more specific rule. */
         struct bytes name = one->prefix ? joined(one->name, "*", s->mem) : one->name;
 
         one->allowed = may(who, right, authority_one(OBJECT_KIND_TOPIC, name), /* why= */ NULL);
@@ -222,8 +223,9 @@ void bus_permissions_find(struct bus_permissions *ret, const struct authority_su
     ret->subscribe = find_permission(&s, who, ACCESS_RIGHT_READ);
     ret->seen = find_streams(who, ACCESS_RIGHT_SEE, named, named_n, mem);
     ret->read = find_streams(who, ACCESS_RIGHT_READ, named, named_n, mem);
+    /* May read every message. */
     if (may_all(who, ACCESS_RIGHT_READ, OBJECT_KIND_TOPIC) &&
-        may_all(who, ACCESS_RIGHT_READ, OBJECT_KIND_STREAM)) { /* no message is kept from it */
+        may_all(who, ACCESS_RIGHT_READ, OBJECT_KIND_STREAM)) {
         ret->subscribe.allow.items[0] = bytes_str(">");
         ret->subscribe.allow.count = 1;
     }

@@ -9,7 +9,7 @@
 
 #include <string.h>
 
-/* A list of an answer, and the field of its items that names an object. */
+/* Locates a list in a response, and the field of its items that names the object to check. */
 struct mesh {
     enum wire_kind answer;
     enum access_right right;
@@ -73,7 +73,8 @@ static struct access_object object_of(const struct mesh *m, const uint8_t *item)
                      : authority_one(m->kind, wire_load_bytes(item + m->name_at));
 }
 
-/* Returns how many items it left out. The list is the decoder's, in an arena of ours. */
+/* Filters the list in place and returns the number of items removed. The decoder allocated the list in this module's
+ * arena, so it is writable. */
 static uint32_t sift_list(const struct authority_subject *who, const struct mesh *m,
                           uint8_t *answer)
 {
@@ -108,7 +109,7 @@ static uint32_t hide_specs(const struct authority_subject *who, struct services 
     return hidden;
 }
 
-/* The cycle of an edge that is held out may lead through services that were left out. */
+/* An edge that was excluded for closing a cycle describes that cycle, which may name hidden services. */
 static void hide_cycles(struct service_graph *graph)
 {
     struct edge_info *edges = (struct edge_info *)(uintptr_t)graph->edges;
@@ -134,7 +135,7 @@ bool response_filter_apply(const struct authority_subject *who, enum wire_kind k
     void *answer = arena_alloc(&mem, type->size);
 
     if (wire_decode(answer, type, payload, &mem, &err) != 0)
-        left_out++; /* all of it */
+        left_out++; /* an undecodable payload is never passed through */
     for (; i < meshes_n && meshes[i].answer == kind; i++)
         left_out += sift_list(who, &meshes[i], answer);
     if (kind == WIRE_SERVICES)

@@ -6,7 +6,7 @@
  */
 #include "core/auth/authority.h"
 
-/* True: something was left out, and the answer without it is appended to *out. */
+/* Returns true if anything was removed. Only then is the filtered response appended to *out. */
 bool response_filter_apply(const struct authority_subject *who, enum wire_kind kind,
                            struct bytes payload, struct buf *out);
 

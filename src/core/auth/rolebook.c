@@ -87,7 +87,7 @@ static struct rolebook_entry *find(const struct rolebook *r, enum table_id table
     return TREE_FIND(rolebook_entries, (struct rolebook_entries *)(uintptr_t)&r->entries, &wanted);
 }
 
-/* NULL: it cannot be read. */
+/* Returns NULL if the value cannot be decoded. */
 static struct rolebook_entry *entry_new(enum table_id table, struct bytes key, struct bytes value)
 {
     const struct wire_struct *type = table == TABLE_ID_ROLE    ? &role_row_struct
@@ -97,8 +97,8 @@ static struct rolebook_entry *entry_new(enum table_id table, struct bytes key, s
     struct rolebook_entry *e = mem_alloc(sizeof(*e));
     struct wire_error err;
 
-    arena_reserve(&e->mem,
-                  ARENA_ROOM(key.len) + 3 * ARENA_ROOM(value.len)); /* there are thousands */
+    /* Sized to fit, because there can be thousands of entries. */
+    arena_reserve(&e->mem, ARENA_ROOM(key.len) + 3 * ARENA_ROOM(value.len));
     e->table = table;
     e->key = arena_bytes(&e->mem, key);
     if (wire_decode(&e->role, type, arena_bytes(&e->mem, value), &e->mem, &err) == 0)
@@ -109,7 +109,8 @@ static struct rolebook_entry *entry_new(enum table_id table, struct bytes key, s
 
 void rolebook_take(struct rolebook *r, enum table_id table, struct bytes key, struct bytes value)
 {
-    if (table == TABLE_ID_APP_TOKEN && key.len > sizeof(struct ulid)) /* whichever host gave it */
+    /* Strip the id of the issuing host. */
+    if (table == TABLE_ID_APP_TOKEN && key.len > sizeof(struct ulid))
         key = bytes_of(key.data + sizeof(struct ulid), key.len - sizeof(struct ulid));
     if (table == TABLE_ID_STACK && (!key.len || key.data[0] != ROLEBOOK_STACK_SERVICE))
         return;
@@ -207,7 +208,7 @@ static bool is_identity(struct bytes name, const char *prefix, enum object_kind 
     return true;
 }
 
-/* False: there is none. */
+/* Returns false if the role does not exist. */
 static bool role_named(const struct rolebook *r, struct bytes name, struct authority_role *ret)
 {
     *ret = (struct authority_role){.name = name, .row = rolebook_ready_made_named(name)};
@@ -227,11 +228,11 @@ bool rolebook_knows_role(const struct rolebook *r, struct bytes name)
     return role_named(r, name, &role);
 }
 
-/* ---- who has them ---- */
+/* ---- principals ---- */
 
 #define AT_LEAST(sum, one) ((sum) = (one) > (sum) ? (one) : (sum))
 
-/* False: there is no room. */
+/* Returns false if the principal already has AUTHORITY_ROLES_MAX roles. */
 static bool add_role(struct authority_subject *who, const struct authority_role *role)
 {
     if (who->roles_n == AUTHORITY_ROLES_MAX)
@@ -252,7 +253,7 @@ bool rolebook_subject(const struct rolebook *r, struct bytes name, const struct 
     struct authority_role role, included;
     bool fits = true;
 
-    ret->name = name; /* one by one: the roles take kilobytes */
+    ret->name = name; /* set field by field, to avoid clearing the large roles array */
     ret->book = r;
     ret->token = NULL;
     ret->limits = (struct access_limits){0};
@@ -265,7 +266,7 @@ bool rolebook_subject(const struct rolebook *r, struct bytes name, const struct 
         for (uint32_t k = 0; role.row && k < role.row->includes_n && fits; k++)
             fits = !role_named(r, role.row->includes[k], &included) || add_role(ret, &included);
     }
-    if (!fits) /* one that is left out may be the one that denies */
+    if (!fits) /* fail closed: an omitted role might contain a `deny` */
         ret->roles_n = 0;
     return fits;
 }
@@ -292,7 +293,7 @@ enum bearer_problem rolebook_holder(struct rolebook *r, const struct key32 *hash
     }
     enum bearer_problem problem = rolebook_token_state(&e->token, wall_us);
 
-    /* Its issuer was removed by somebody who did not know of it, behind a cut. */
+    /* The token's issuer was removed across a partition, by a host that did not know the token. */
     if (!problem && e->token.login.len && !find(r, TABLE_ID_LOGIN, e->token.login))
         problem = BEARER_REVOKED;
     rolebook_subject(r, e->token.name, e->token.roles, problem ? 0 : e->token.roles_n, ret);

@@ -29,10 +29,10 @@
 #define ROLEBOOK_HOST      "host:"
 #define ROLEBOOK_BRIDGE    "bridge:"
 
-#define ROLEBOOK_STACK_SERVICE 's' /* opens the key of a service's row in table stack */
+#define ROLEBOOK_STACK_SERVICE 's' /* first byte of the key of a service's row in the stack table */
 
-#define ROLEBOOK_READY_MADE 4u                 /* roles */
-#define ROLEBOOK_TOKEN_MS   (12 * 3600 * 1000) /* how long people's tokens last */
+#define ROLEBOOK_READY_MADE 4u
+#define ROLEBOOK_TOKEN_MS   (12 * 3600 * 1000) /* default lifetime of a user's token */
 
 struct rolebook_entry {
     TREE_ENTRY(rolebook_entry) by_key;
@@ -50,51 +50,53 @@ struct rolebook_entry {
 
 TREE_HEAD(rolebook_entries, rolebook_entry);
 
-struct rolebook { /* a zeroed one is valid and empty */
+struct rolebook { /* zero-initialize before use */
     struct rolebook_entries entries;
     uint32_t roles_n, tokens_n, logins_n, app_tokens_n, stack_services_n;
-    bool anonymous; /* there is a role of that name */
+    bool anonymous; /* a role named "anonymous" exists */
 };
 
 void rolebook_deinit(struct rolebook *r);
 
 bool rolebook_has_table(enum table_id table);
-/* A row of such a table, which is copied; a value of no bytes, or one that cannot be read: there is none any more. */
+/* Copies a row of one of the rolebook's tables. An empty or undecodable value removes the entry. */
 void rolebook_take(struct rolebook *r, enum table_id table, struct bytes key, struct bytes value);
 
-/* NULL: none. Entries are borrowed until the next rolebook_take(). */
+/* These return NULL if there is no such entry. Entries are valid until the next rolebook_apply_row(). */
 const struct rolebook_entry *rolebook_find(const struct rolebook *r, enum table_id table,
                                            struct bytes key);
 const struct rolebook_entry *rolebook_first(const struct rolebook *r, enum table_id table);
 const struct rolebook_entry *rolebook_next(const struct rolebook_entry *e);
-/* The token of this accessor, an instance's too; it looks at all of them. */
+/* Finds a user's or an instance's token by its accessor, in linear time. */
 const struct rolebook_entry *rolebook_accessor(const struct rolebook *r, struct bytes accessor);
 
-/* The stack that a service belongs to; empty: none. */
+/* Returns the stack that a service belongs to; empty if none. */
 struct bytes rolebook_stack_of(const struct rolebook *r, struct bytes service);
 
-/* Of a token that an entry has. */
+/* Returns the token's hash. `token` must point into a rolebook entry. */
 struct bytes rolebook_hash_of(const struct token_row *token);
 
-/* The ready-made roles, NULL behind the last; and one by its name, or NULL. */
+/* Return a built-in role by index or by name, or NULL if there is none. */
 const struct role_row *rolebook_ready_made(uint32_t i);
 const struct role_row *rolebook_ready_made_named(struct bytes name);
-/* Ready-made, a row, or one that goes by its name. */
+/* Returns whether the role is built in, has a row, or is implied by its name (app:NAME, host:NAME). */
 bool rolebook_knows_role(const struct rolebook *r, struct bytes name);
 
 /* BEARER_GOOD, BEARER_EXPIRED or BEARER_REVOKED. */
 enum bearer_problem rolebook_token_state(const struct token_row *token, kith_time wall_us);
 
-/* Somebody of this name with these roles. False: they are more than AUTHORITY_ROLES_MAX with what they include, and it
- * has none. Of several limits of one kind the largest counts. */
+/* Builds a principal with this name and these roles. Returns false, and assigns no roles, if they and their included
+ * roles exceed AUTHORITY_ROLES_MAX. Each limit is the largest among the roles. */
 bool rolebook_subject(const struct rolebook *r, struct bytes name, const struct bytes *roles,
                       uint32_t roles_n, struct authority_subject *ret);
-/* The holder of the token of this hash. Unless that is BEARER_GOOD it has no roles, but a name if one is known. */
+/* Builds the principal for the token with this hash. Unless the result is BEARER_GOOD, the principal has no roles,
+ * but has its name if the token is known. */
 enum bearer_problem rolebook_holder(struct rolebook *r, const struct key32 *hash, kith_time wall_us,
                                     struct authority_subject *ret);
-/* Whoever brings no token, by the role anonymous. */
+/* Builds the principal for a client without a token, from the role "anonymous". */
 void rolebook_anonymous(struct rolebook *r, struct authority_subject *ret);
-/* The cluster that is called so here. False: no row says what it may, and it has the default. */
+/* Builds the principal for the remote cluster named `bridge`. Returns false if it has no role row, and so gets the
+ * default role. */
 bool rolebook_bridge(const struct rolebook *r, struct bytes bridge, struct authority_subject *ret);
 
 #endif

@@ -1,6 +1,7 @@
 #include "core/balance/budget.h"
 
-/* The word: what is left, in thousandths of a retry and 1 more (32 bits), as of when (32). */
+/* Layout of a budget: the upper 32 bits hold the balance in thousandths of a retry, plus 1. The lower 32 bits hold
+ * its timestamp. */
 #define AT       32
 #define RETRY    1000u
 #define FULL     (RETRY * BUDGET_PER_S * BUDGET_SAVED_S)
@@ -18,7 +19,7 @@ static uint32_t left_of(uint64_t budget, uint32_t now_ms)
     if (budget == 0)
         return FULL;
     if (elapsed_ms > INT32_MAX)
-        elapsed_ms = 0; /* another thread looked at the clock a little later */
+        elapsed_ms = 0; /* another thread read the clock slightly later */
     if (elapsed_ms > BUDGET_SAVED_S * MS_PER_S)
         return FULL;
     uint32_t left = (uint32_t)(budget >> AT) - 1 + elapsed_ms * (RETRY * BUDGET_PER_S / MS_PER_S);

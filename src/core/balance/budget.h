@@ -10,7 +10,7 @@
 
 #include <stdbool.h>
 
-#define BUDGET_SHARE   5 /* one retry for so many requests */
+#define BUDGET_SHARE   5 /* requests that earn one retry */
 #define BUDGET_PER_S   10
 #define BUDGET_SAVED_S 10
 
@@ -18,11 +18,11 @@
 #define BACKOFF_MOST_US  1000000u
 
 uint64_t budget_after_request(uint64_t budget, uint32_t now_ms);
-/* False: it is used up, and *budget stays. */
+/* Spends one retry. Returns false, leaving *budget unchanged, if the budget is exhausted. */
 bool budget_take(uint64_t *budget, uint32_t now_ms);
 
-/* Before the nth retry of a request: the first goes to another endpoint at once, each further one waits a random
- * time, up to twice as long as the one before. */
+/* Returns the delay before the nth retry. The first retry goes to another endpoint immediately. Later ones use
+ * exponential backoff with full jitter. */
 uint32_t backoff_us(unsigned retry, struct rng *rng);
 
 #endif

@@ -1,6 +1,6 @@
 #include "core/balance/draw.h"
 
-#define CLAIM_STEP 25 /* of the usual weight, 100 */
+#define CLAIM_STEP 25 /* the default weight is 100 */
 #define CLAIMS_MAX 16
 
 struct some {
@@ -8,7 +8,7 @@ struct some {
     uint32_t best, n;
 };
 
-struct best { /* of what was seen so far */
+struct best { /* among the endpoints considered so far */
     struct some in, out;
 };
 
@@ -19,13 +19,13 @@ static void see(struct best *b, uint32_t i, const struct draw_offer *o)
     struct some *which = o->out ? &b->out : &b->in;
     bool better = o->cost < which->cost;
 
-    /* Without a branch: no processor foresees which is the cheapest. */
+    /* Branchless, because the CPU cannot predict which endpoint is cheapest. */
     which->best = better ? i : which->best;
     which->cost = better ? o->cost : which->cost;
     which->n++;
 }
 
-/* Of 0 to count - 1: nearly as even as rng_below(), without its two divisions. */
+/* Returns a random index below `count`. Nearly as uniform as rng_below(), without its two divisions. */
 static uint32_t any_of(struct rng *rng, uint32_t count)
 {
     return (uint32_t)((rng_u64(rng) >> 32) * count >> 32);
@@ -63,7 +63,7 @@ uint32_t draw_cheapest(uint32_t count, draw_ask ask, void *ctx, struct rng *rng)
         if (b.in.n || b.out.n)
             return decide(&b);
     }
-    /* From anywhere, so that among equals none is the first. */
+    /* Start at a random index, so that ties do not always go to the same endpoint. */
     uint32_t from = any_of(rng, count);
 
     for (uint32_t n = 0; n < count; n++) {

@@ -2,9 +2,10 @@
 
 /* ---- latency ---- */
 
-#define ONE (UINT64_C(1) << 24) /* a share of 1, in what follows */
+#define ONE (UINT64_C(1) << 24) /* 1.0 in fixed point */
 
-/* 2 to the -x, for x from 0 to 1, by the first terms of its series; the last is such that 1 gives a half. */
+/* Returns 2^-x for x in [0, 1] by a truncated Taylor series. The last coefficient is adjusted so that x = 1 gives
+ * 0.5. */
 static uint64_t half_to(uint64_t x)
 {
     const uint64_t first = ONE * 693147 / 1000000, second = ONE * 240227 / 1000000,
@@ -13,8 +14,8 @@ static uint64_t half_to(uint64_t x)
     return ONE - x * (first - x * (second - x * third / ONE) / ONE) / ONE;
 }
 
-/* What is left of an average of 1 after so long: exactly, since answers come after a millisecond, too, and each takes
- * its share. */
+/* Returns the weight that the old average keeps after `elapsed_ms`. It must be precise, because samples that are
+ * only a millisecond apart must still contribute. */
 static uint64_t left_after(uint32_t elapsed_ms)
 {
     uint32_t halves = elapsed_ms / PACE_HALF_MS, rest_ms = elapsed_ms % PACE_HALF_MS;
@@ -35,7 +36,8 @@ uint64_t pace_after(uint64_t pace, uint32_t now_ms, uint32_t took_us)
     if (average_us == 0 || took_us >= average_us)
         return pace_of(took_us, now_ms);
     if (elapsed_ms == 0)
-        return pace; /* its stamp stays, or a thousand answers a second would never bring it down */
+        /* Keep the timestamp, or 1,000 responses per second would never lower the average. */
+        return pace;
     uint64_t left = left_after(elapsed_ms);
 
     return pace_of((average_us * left + took_us * (ONE - left)) / ONE, now_ms);
@@ -55,7 +57,7 @@ uint64_t standing_after(uint64_t standing, uint32_t now_ms, bool good)
              errors = standing >> STANDING_ERRORS_AT;
 
     if (standing_is_out(standing, now_ms))
-        return standing; /* answers to requests from before */
+        return standing; /* ignore responses to requests sent before the ejection */
     if (times && now_ms - until_ms > STANDING_OUT_MAX_MS)
         times = 0;
     if (good)

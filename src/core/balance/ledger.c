@@ -7,8 +7,8 @@ static struct ledger_place *find(struct ledger *l, uint64_t endpoint)
     return (struct ledger_place *)(uintptr_t)ledger_find(l, endpoint);
 }
 
-/* Takes a place for it: a free one, or of one that is out of use. Two threads may make two of one endpoint: the
- * second is not found any more, and makes room after a while. NULL: all are in use. */
+/* Claims a free or idle entry for the endpoint. Returns NULL if its bucket has none. Two threads may both create an
+ * entry for one endpoint; the second is never found again, and can be evicted once idle. */
 static struct ledger_place *make(struct ledger *l, uint64_t endpoint, uint32_t now_ms)
 {
     struct ledger_place *p = &l->places[ledger_first(endpoint)];
@@ -40,7 +40,7 @@ void ledger_begin(struct ledger *l, uint64_t endpoint, uint32_t now_ms)
     atomic_store_explicit(&p->used_ms, now_ms, memory_order_relaxed);
 }
 
-/* Never below 0: after fork() a child ends what its parent had begun, and has not counted it. */
+/* Stops at 0: after fork(), a child may complete a request that only its parent counted. */
 static void take_off(struct ledger_place *p)
 {
     uint32_t in_flight = atomic_load_explicit(&p->in_flight, memory_order_relaxed);
@@ -89,7 +89,7 @@ void ledger_request(struct ledger *l, uint64_t service, uint32_t now_ms)
     _Atomic uint64_t *at = &l->budgets[service % LEDGER_BUDGETS];
     uint64_t budget = atomic_load_explicit(at, memory_order_relaxed);
 
-    /* As long as nothing was taken there is nothing to count, and no line that all threads write to. */
+    /* Until the first retry the budget is full, so skip the write to a cache line that all threads share. */
     while (budget &&
            !atomic_compare_exchange_weak_explicit(at, &budget, budget_after_request(budget, now_ms),
                                                   memory_order_relaxed, memory_order_relaxed))

@@ -15,39 +15,40 @@
 #include <stdatomic.h>
 
 #define LEDGER_PLACES  4096
-#define LEDGER_BUDGETS 64 /* services that share one by chance share a budget */
+#define LEDGER_BUDGETS 64 /* services whose ids collide share a budget */
 #define LEDGER_IDLE_MS 60000
 
 struct ledger_place {
-    _Atomic uint64_t endpoint; /* 0: free */
+    _Atomic uint64_t endpoint; /* 0 if the entry is free */
     _Atomic uint64_t pace, standing;
     _Atomic uint32_t in_flight;
     _Atomic uint32_t used_ms;
 };
 
-struct ledger { /* zeroed at first */
+struct ledger { /* zero-initialize before use */
     struct ledger_place places[LEDGER_PLACES];
     _Atomic uint64_t budgets[LEDGER_BUDGETS];
 };
 
 struct ledger_view {
-    uint64_t cost; /* of one more request (endpoint_stats.h) */
+    uint64_t cost; /* cost of one more request (endpoint_stats.h) */
     bool out;
 };
 
-/* A request goes there, and has ended, well or not, after so long. */
+/* Record the start of a request, and its completion with its latency and outcome. */
 void ledger_begin(struct ledger *l, uint64_t endpoint, uint32_t now_ms);
 void ledger_end(struct ledger *l, uint64_t endpoint, uint32_t now_ms, uint32_t took_us, bool good);
-/* It has ended, and that says nothing of the endpoint: the caller gave up. */
+/* Records that the caller abandoned a request. The endpoint's latency and breaker are unaffected. */
 void ledger_drop(struct ledger *l, uint64_t endpoint);
 
-/* Of a service, by any number that stands for it: a first request, and whether one may be sent again. */
+/* ledger_count_request() credits a first attempt to the service's retry budget. ledger_take_retry() spends one
+ * retry, or returns false. `service` is any number that identifies the service. */
 void ledger_request(struct ledger *l, uint64_t service, uint32_t now_ms);
 bool ledger_retry(struct ledger *l, uint64_t service, uint32_t now_ms);
 
-/* ---- reading: here, because it is done for each endpoint of a service for each request ---- */
+/* ---- inline, because these run for each candidate endpoint of each request ---- */
 
-#define LEDGER_NEAR 8 /* places where an endpoint may be: two or four cache lines */
+#define LEDGER_NEAR 8 /* entries per hash bucket: two or four cache lines */
 
 static inline uint32_t ledger_first(uint64_t endpoint)
 {
@@ -66,7 +67,7 @@ static inline const struct ledger_place *ledger_find(const struct ledger *l, uin
     return 0;
 }
 
-/* As things stand. */
+/* Returns the endpoint's current cost and whether it is ejected. */
 static inline struct ledger_view ledger_look(const struct ledger *l, uint64_t endpoint,
                                              uint32_t now_ms, uint32_t weight)
 {

@@ -88,8 +88,8 @@ void control_free(struct control *c)
     mem_free(c);
 }
 
-/* What a host created that is believed dead reaches this peer: a cut is healing, and whatever else that
- * side has decided is still to come. */
+/* A service row from a host that is considered dead means that a partition is healing. The other side's remaining
+ * decisions have yet to arrive. */
 static void look_for_a_heal(struct control *c, const struct turn *t, const struct row *row)
 {
     if (row->table == TABLE_ID_SERVICE && !ulid_is_zero(&row->origin) &&
@@ -97,7 +97,7 @@ static void look_for_a_heal(struct control *c, const struct turn *t, const struc
         vacancy_joined(&c->place, t);
 }
 
-/* A row as the state holds it now, whoever wrote it. */
+/* Applies the current version of a row, whichever host wrote it. */
 static void take(struct control *c, struct turn *t, const struct row *row)
 {
     if (row->table == TABLE_ID_CLUSTER) {
@@ -115,7 +115,7 @@ static void take(struct control *c, struct turn *t, const struct row *row)
 
 static void load_rows(struct control *c, struct turn *t)
 {
-    /* Specifications and counts are found by the row of their service. */
+    /* Specifications and counts are loaded through the row of their service. */
     static const enum table_id tables[] = {TABLE_ID_NAME,     TABLE_ID_SERVICE, TABLE_ID_PLACEMENT,
                                            TABLE_ID_INSTANCE, TABLE_ID_LEASE,   TABLE_ID_VOTERS};
 
@@ -198,8 +198,8 @@ void control_start(struct control *c, struct turn *t, const struct event_start *
     adopt(&c->locals, x, t, start);
     backup_runs_start(&c->storage.backups, &c->locals, x, t);
     watch_take_over(&c->watch, x, t, &x->self);
-    look_at_mesh(
-        c, t); /* before lookups are told: what HAProxy goes on with is to be steered at once */
+    /* Before lookups are published, so that an HAProxy that kept running is steered immediately. */
+    look_at_mesh(c, t);
     x->dirty = true;
 }
 
@@ -231,8 +231,8 @@ static void tell_member(struct control *c, struct turn *t, const struct ulid *id
     c->context.dirty = true;
 }
 
-/* Its host was lost, and this is another daemon than the one that was: what that one had may be gone. Not so when it
- * only restarted, and its host answered all the while. */
+/* Returns whether a host that was lost has returned with a new daemon, so that its instances may be gone. False if
+ * only the daemon restarted and the host stayed reachable. */
 static bool is_anew(const struct context *c, const struct member *m, const struct member *before)
 {
     return !ulid_equal(&m->id, &c->self) && before->state == MEMBER_STATE_DEAD && before->row &&
@@ -264,7 +264,6 @@ static void take_member(struct control *c, struct turn *t, const struct row *row
     tell_member(c, t, &id);
 }
 
-/* What is on hosts without their daemons is used as long as it answers. */
 kith_time control_watch_lost(struct control *c, struct turn *t)
 {
     kith_time at_us = KITH_NEVER;
@@ -306,8 +305,8 @@ void control_changed(struct control *c, struct turn *t, const struct row *row,
     else if (row->table == TABLE_ID_AUDIT || row->table == TABLE_ID_AUDIT_HEAD)
         audit_row(c->context.audit, t, row);
     else if (row->table == TABLE_ID_REGISTRATION)
-        registrations_row(&c->endpoints, &c->context, t,
-                          row); /* nothing is placed or started because of it */
+        /* Never triggers a placement or start. */
+        registrations_row(&c->endpoints, &c->context, t, row);
     else if (row->table == TABLE_ID_MAINTENANCE)
         maintenance_row(&c->endpoints, &c->context, row);
     else if (row->table == TABLE_ID_KEY || row->table == TABLE_ID_LOCK)
@@ -337,7 +336,7 @@ void control_claimed(struct control *c, struct turn *t, const struct event_claim
 {
     struct local *i = local_find(&c->locals, &e->instance);
 
-    /* It starts now: HAProxy is to be there as soon as it is. */
+    /* The instance is about to start, and HAProxy should be up as soon as it is. */
     mesh_use_look(&c->endpoints, &c->context, &c->locals, t->now_us);
     if (i && !rebind_claimed(&c->context, t, i, e))
         lifecycle_claimed(&c->locals, &c->context, t, i, e);
@@ -360,7 +359,7 @@ void control_exited(struct control *c, struct turn *t, const struct event_exited
     if (i && i->phase != PHASE_IDLE && i->phase != PHASE_CLAIMING)
         lifecycle_exited(&c->locals, &c->context, t, i, e);
     else
-        lifecycle_clean(t, &e->instance); /* nobody's, see adopt.h */
+        lifecycle_clean(t, &e->instance); /* an orphan; see adopt.h */
     c->context.dirty = true;
 }
 
@@ -397,7 +396,7 @@ void control_checked(struct control *c, struct turn *t, const struct event_check
             return;
     } else if (draining_counted(x, t, i, e) || checking_result(x, t, i, &redacted)) {
         x->dirty = true;
-    } else { /* as most are: what would be decided is what was */
+    } else { /* the common case: the result changes no decision */
         i->at_us = kith_time_min(i->at_us, lifecycle_deadline(i));
         c->locals.at_us = kith_time_min(c->locals.at_us, i->at_us);
         x->deadline_us = kith_time_min(x->deadline_us, c->locals.at_us);
@@ -433,7 +432,7 @@ void control_measure(struct control *c, struct turn *t, const struct event_measu
                             t);
 }
 
-/* Others decide for a host whose disk takes no writes. */
+/* Moves decisions away from hosts whose disk writes have stalled. */
 static void look_at_disks(struct control *c, struct turn *t)
 {
     struct catalog *all = &c->context.catalog;
@@ -461,7 +460,7 @@ void control_sample(struct control *c, struct turn *t)
     app_token_sweep(&c->locals, &c->context, t);
     lost_tokens_look(c, t);
     subscriptions_doubt(&c->door.subscriptions);
-    control_hurry(c, t); /* the mesh says nothing more of a call that waits */
+    control_hurry(c, t); /* the mesh does not report a waiting call again */
     scaling_look(c, t);
     healing_look(c, t);
     bus_start_look(&c->bus, c, t);
@@ -498,7 +497,8 @@ void control_caught_up(struct control *c)
 void control_tell(struct control *c, struct turn *t)
 {
     if (relayed_begin(&c->endpoints, &c->context))
-        c->bridges.fresh = c->context.dirty = true; /* the way there is to be told */
+        /* The route to the remote cluster must be published. */
+        c->bridges.fresh = c->context.dirty = true;
     lookups_tell(&c->endpoints, &c->context, t);
     mesh_addresses_save(c->context.mesh, t->state);
     keyfeed_tell(&c->store, &c->context, t);

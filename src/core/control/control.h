@@ -13,23 +13,27 @@ struct control;
 struct control *control_new(const struct members *members);
 void control_free(struct control *c);
 
-/* EVENT_START: after the state is loaded; adopts found instances, starts what this host last ran. */
+/* Handles EVENT_START, after the state is loaded. Adopts running instances, and starts those that this host last
+ * ran. */
 void control_start(struct control *c, struct turn *t, const struct event_start *start);
-/* Before that, while the stored member row of this host still describes its previous run. */
+/* Call before control_start(), while this host's stored member row still describes its previous run. */
 void control_remember(struct control *c, const struct ulid *self);
-/* The door (access/authorize.h), before any part sees a frame. False: it is refused, and answered. Else *in is the
- * request that is to be done, and says who asks; it borrows from control until the next call. */
+/* Authorizes a frame before any part sees it (access/authorize.h). Returns false if the frame needs no further
+ * handling, as when it was refused with an error response. Otherwise *in is the request to execute and identifies
+ * the caller; it borrows from `c` until the next call. */
 bool control_admit(struct control *c, struct turn *t, struct incoming *in);
-/* A frame did not get as far as the door. */
+/* Records a frame that was refused before it reached control_admit(). */
 void control_turned_away(struct control *c, struct turn *t, const struct incoming *in);
-/* The end of a subscription whose token allows it no more, as its client would send it; false: there is none. */
+/* Produces an unsubscribe request, as the client would send it, for a subscription that its token no longer permits.
+ * Returns false if there is none. */
 bool control_take_unsubscribe(struct control *c, struct turn *t, struct incoming *ret);
-bool control_receive(struct control *c, struct turn *t,
-                     const struct incoming *in); /* false: not its kind */
-/* A frame by SOCKET_GATEWAY: whoever sent it is of another cluster. */
+/* Returns false if control does not handle this kind of frame. */
+bool control_receive(struct control *c, struct turn *t, const struct incoming *in);
+/* Handles a frame from another cluster, received on SOCKET_GATEWAY. */
 void control_from_remote(struct control *c, struct turn *t, const struct event_frame *e);
-/* Topics across bridges (federation/crossing.h): the patterns that this peer is to hear for other clusters, in mem;
- * what was heard; and what came from others, which stays readable for the step. False: no more. */
+/* Pub/sub across bridges (federation/crossing.h). control_bridged_patterns() returns, in `mem`, the patterns that
+ * this peer subscribes to for other clusters. control_forward_topics() forwards the matching messages.
+ * control_take_topic() dequeues a message from another cluster, valid for this step, or returns false. */
 uint32_t control_listens(struct control *c, const struct bytes **ret, struct arena *mem);
 void control_topics(struct control *c, struct turn *t, const struct topic_message *messages,
                     uint32_t n);
@@ -37,7 +41,7 @@ bool control_take_topic(struct control *c, const struct topic_message **ret,
                         struct bytes *ret_cluster);
 /* A connection of this peer came up or went down. */
 void control_link(struct control *c, const struct event_link *link);
-/* Answers a command that another part has carried out in this step, once others have what it wrote, as `ack` says. */
+/* Responds to a command that another part executed in this step, once its writes are replicated as `ack` requires. */
 void control_confirm(struct control *c, struct turn *t, const struct incoming *in,
                      const struct ack *ack, enum wire_kind kind, struct bytes payload);
 void control_changed(struct control *c, struct turn *t, const struct row *row,
@@ -51,38 +55,38 @@ void control_zone_read(struct control *c, struct turn *t, const struct event_zon
 void control_exec_said(struct control *c, struct turn *t, const struct event_exec_said *e);
 void control_log_read(struct control *c, struct turn *t, const struct event_log_read *e);
 void control_measure(struct control *c, struct turn *t, const struct event_measure *e);
-/* EVENT_SAMPLE, about once a second: what has no deadline of its own is done then. */
+/* Handles EVENT_SAMPLE, about once a second. Runs the periodic work that has no deadline of its own. */
 void control_sample(struct control *c, struct turn *t);
-/* EVENT_NOTIFIED, EVENT_REMEDIATED: what was to be done about an alert. */
+/* Handles the result of an external action: EVENT_NOTIFIED, EVENT_REMEDIATED, EVENT_ACME or EVENT_TELEMETRY. */
 void control_acted(struct control *c, struct turn *t, const struct event *e);
 void control_history_read(struct control *c, struct turn *t, const struct event_history_read *e);
 void control_audited(struct control *c, struct turn *t, const struct event_audited *e);
-/* The daemon was told to end. */
+/* The daemon is shutting down. */
 void control_stop(struct control *c, struct turn *t);
 void control_backed_up(struct control *c, struct turn *t, const struct event_backed_up *e);
 void control_data_moved(struct control *c, struct turn *t, const struct event_data_moved *e);
-/* EVENT_MESH: what it says is struct mesh_status. */
+/* Handles EVENT_MESH. `status` is an encoded struct mesh_status. */
 void control_mesh(struct control *c, struct turn *t, struct bytes status);
 /* EVENT_NETWORK, EVENT_LISTENERS. */
 void control_network(struct control *c, struct turn *t, const struct event *e);
 void control_lookup_failed(struct control *c, const struct turn *t);
-/* Until then, other hosts' reports about their instances may be late because of their number. */
+/* Until `until_us`, other hosts' instance reports may be delayed because there are so many. */
 void control_surge(struct control *c, kith_time until_us);
 /* This host has received the rows that it missed while its daemon was down. Further calls do nothing. */
 void control_caught_up(struct control *c);
-/* Decides, once all rows that changed in this step are told; writes more rows. src/core/peer calls
- * control_changed() and this in turn until nothing changes any more. True: there may be more changes.
- * (Where it is not called, control_deadline() is due at once and control_time() does the same.) */
+/* Makes decisions after all row changes of this step were reported, and may write more rows. src/core/peer
+ * alternates between control_changed() and this function until nothing changes. Returns true if there may be more
+ * changes. If the call is skipped, control_deadline() is due immediately and control_time() does the work. */
 bool control_settle(struct control *c, struct turn *t);
-/* Once all is settled: tells the applications of this host what has changed (lookups.h). */
+/* Publishes changes to this host's applications (lookups.h). Call after settling. */
 void control_tell(struct control *c, struct turn *t);
-/* The host leaves: no new instances, those here stop, dependants first. */
+/* Starts leaving the cluster: accepts no new instances, and stops the local ones, dependants first. */
 void control_leave(struct control *c, struct turn *t);
-/* True: nothing runs here any more (leave), or all is stopped everywhere (halt). */
+/* Returns true once no instance runs on this host (leave) or on any host (halt). */
 bool control_idle(const struct control *c);
-/* When the last grace period of the instances that are stopping here ends; 0: there is none. */
+/* Returns when the last grace period of the stopping local instances expires, or 0 if there is none. */
 kith_time control_grace_end(const struct control *c);
-/* A halt row younger than this start asks the daemon to end once nothing runs. */
+/* Returns whether a halt row newer than this daemon's start requires it to exit once nothing runs. */
 bool control_halted(const struct control *c);
 void control_time(struct control *c, struct turn *t);
 kith_time control_deadline(const struct control *c);

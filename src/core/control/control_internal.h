@@ -41,10 +41,10 @@
 struct control {
     struct context context;
     struct authorizer door;
-    struct place place; /* where things go */
+    struct place place; /* placement of slots on hosts */
     struct balance balance;
     struct regroup regroup;
-    struct locals locals;     /* what runs here */
+    struct locals locals;     /* instances on this host */
     struct arrivals arrivals; /* slots that move here with their data */
     struct storage storage;
     struct endpoint_set endpoints;
@@ -60,7 +60,7 @@ struct control {
     struct ingress ingress;
     struct https https;
     struct exporting exporting;
-    struct check_asks check_asks; /* who waits for checks that were asked for */
+    struct check_asks check_asks; /* clients that wait for on-demand health checks */
     struct why_waits why_waits;
     struct log_lists log_lists;
     struct backups backups;
@@ -72,9 +72,10 @@ struct control {
     struct bus_start bus;
 };
 
-/* Requests were counted: services with `scale:` may need more at once. */
+/* Call when new request counts arrive: services with `scale:` may need to scale up immediately. */
 void control_hurry(struct control *c, struct turn *t);
-/* What is on hosts without their daemons is used as long as it answers. Returns when to look again. */
+/* Monitors hosts whose daemon is down. Their instances stay in use as long as they respond. Returns the next
+ * deadline. */
 kith_time control_watch_lost(struct control *c, struct turn *t);
 
 #endif

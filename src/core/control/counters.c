@@ -2,7 +2,7 @@
 #include "core/control/control_internal.h"
 #include "core/control/placement/data_risks.h"
 
-/* More than there are; checked below. */
+/* An upper bound, checked by the static assertion below. */
 #define COUNTERS_MAX 36
 
 static void count(struct info *info, struct counter *counters, const char *name, int64_t value)

@@ -1,4 +1,4 @@
-/* What the world outside says, other clusters included, that concerns one part alone. */
+/* Passes external events, including frames from other clusters, to the part of control that handles them. */
 #include "core/control/audit/audit.h"
 #include "core/control/control_internal.h"
 #include "core/control/federation/dispatch.h"
@@ -74,7 +74,7 @@ void control_mesh(struct control *c, struct turn *t, struct bytes status)
                       mesh_told_works(&c->mesh));
     control_hurry(c, t);
     if (mesh_addresses_hear(c->context.mesh, &c->mesh.status))
-        c->context.dirty = true; /* somebody may wait for them */
+        c->context.dirty = true; /* an instance may be waiting for its mesh addresses */
     network_touch(&c->network, &c->context);
 }
 

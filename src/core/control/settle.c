@@ -1,4 +1,4 @@
-/* In which order the parts decide, and when they do. */
+/* Determines when the parts of control make their decisions, and in which order. */
 #include "core/auth/bus_keys.h"
 #include "core/control/audit/audit.h"
 #include "core/control/control_internal.h"
@@ -42,15 +42,16 @@ static bool decide(struct control *c, struct turn *t)
     voting_follow_stage(&c->store, x);
     bool late = t->now_us >= x->deadline_us;
 
-    if (!x->dirty && !x->dirty_elsewhere && !late) { /* members' answers to a decision are many */
+    /* Fast path for the frequent Paxos responses. */
+    if (!x->dirty && !x->dirty_elsewhere && !late) {
         bool decides = x->keys_dirty || t->now_us >= x->keys_us;
 
         if (decides)
             settle_keys(c, t);
         return decides;
     }
-    /* What this writes is known to the catalog at once; one round more is for what the first parts
-     * could not see of what the later ones wrote. */
+    /* The catalog sees each write immediately. The second round lets earlier parts react to the writes of later
+     * ones. */
     for (unsigned round = 0; round < 2; round++) {
         bool all = x->dirty;
 
@@ -108,12 +109,12 @@ bool control_settle(struct control *c, struct turn *t)
     return audit_settle(c->context.audit, t) || more;
 }
 
-/* Most of the time it is another part's time that has come, and what would be decided is what was. */
+/* Usually the expired deadline belongs to another module, so do not force a new round of decisions. */
 void control_time(struct control *c, struct turn *t)
 {
     struct context *x = &c->context;
 
-    if (!x->awake) /* loading took its time, in which nobody could be heard */
+    if (!x->awake) /* no frames were received while the state was loading */
         vacancy_joined(&c->place, t);
     x->dirty = context_clocks_moved(x, t) || x->dirty || !x->awake;
     x->awake = true;

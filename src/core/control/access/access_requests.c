@@ -9,7 +9,7 @@
 #include "core/wire/text.h"
 #include "lib/base/name_syntax.h"
 
-#define ROLE_PREFIX "role:" /* for a role whose name a token has, too */
+#define ROLE_PREFIX "role:" /* selects a role when a token has the same name */
 
 void access_answer(struct access_ask *a, const struct ack *ack, enum wire_kind kind,
                    struct buf *payload)
@@ -52,7 +52,7 @@ static void send(struct access_ask *a, enum wire_kind kind, const void *answer)
     buf_deinit(&out);
 }
 
-/* ---- who may what ---- */
+/* ---- permission queries ---- */
 
 static const char *known_by(const struct incoming *in)
 {
@@ -83,7 +83,7 @@ static void identity(struct access_ask *a, const void *request)
     send(a, WIRE_IDENTITY_TOLD, &says);
 }
 
-/* By its accessor; else of those of that name the newest that is good. */
+/* Finds a token by accessor, or else the newest valid token with that name. */
 static const struct rolebook_entry *find_token(const struct access_ask *a, struct bytes who)
 {
     const struct rolebook *r = &a->context->rolebook;
@@ -100,7 +100,7 @@ static const struct rolebook_entry *find_token(const struct access_ask *a, struc
     return found;
 }
 
-/* False: there is nobody of that name, or a token that is not good; the answer says so. */
+/* Sends an error response and returns false if no token or role has that name, or the token is invalid. */
 static bool find_subject(struct access_ask *a, struct bytes name, struct authority_subject *ret)
 {
     const struct rolebook *r = &a->context->rolebook;
@@ -129,7 +129,7 @@ static bool find_subject(struct access_ask *a, struct bytes name, struct authori
     return false;
 }
 
-/* False: the question has no answer, and the reply says why. */
+/* Sends an error response and returns false if the query cannot be evaluated. */
 static bool judge_bridge(struct access_ask *a, const struct ask_may *r,
                          struct authority_verdict *ret, struct buf *text)
 {
@@ -152,7 +152,7 @@ static bool judge_bridge(struct access_ask *a, const struct ask_may *r,
     return true;
 }
 
-/* Likewise. */
+/* Sends an error response and returns false if the query cannot be evaluated. */
 static bool judge(struct access_ask *a, const struct ask_may *r, struct authority_verdict *ret,
                   struct buf *text)
 {
@@ -190,7 +190,7 @@ static void ask_may(struct access_ask *a, const void *request)
 
 /* ---- logins ---- */
 
-/* Empty: all of them are there. */
+/* Returns the first role of the login that does not exist; empty if all exist. */
 static struct bytes unknown_role(const struct rolebook *rolebook, const struct login_row *login)
 {
     for (uint32_t i = 0; i < login->claims_n; i++) {
@@ -277,7 +277,7 @@ static void open_client_secret(struct access_ask *a, const void *request)
         keys_wipe((void *)(uintptr_t)says.value.data, says.value.len);
 }
 
-/* ---- all of them ---- */
+/* ---- dispatch ---- */
 
 static const struct {
     enum wire_kind kind;

@@ -8,17 +8,17 @@
 #include "core/control/common/context.h"
 
 #define ROLES_MAX 4096u
-#define TOKENS_MAX                                                                                 \
-    32768u /* with those that are revoked or have expired, as long as they are kept */
+/* Includes revoked and expired tokens that are still retained. */
+#define TOKENS_MAX 32768u
 #define LOGINS_MAX LOGIN_LIST_LOGINS_MAX_ITEMS
 
-/* A token is known for so long after it has expired, so that its holder is told why it is refused. */
+/* How long an expired token is retained, so that a refusal can give the reason. */
 #define TOKEN_KEPT_MS (24 * 3600 * 1000)
 
-/* False: it is none of these. */
+/* Returns false if the frame is not one of these requests. */
 bool access_receive(struct context *c, struct turn *t, const struct incoming *in);
 
-/* -- between the three files -- */
+/* -- shared by the request handlers -- */
 
 struct access_ask {
     struct context *context;
@@ -27,27 +27,27 @@ struct access_ask {
     struct arena mem;
 };
 
-/* Answers with `done` once what was written in this step is where `ack` wants it. */
+/* Responds with `done` once this step's writes are replicated as `ack` requires. */
 void access_done(struct access_ask *a, const struct ack *ack, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-/* The same with another answer, which is taken over. */
+/* Like access_done(), with any response. Frees `payload`. */
 void access_answer(struct access_ask *a, const struct ack *ack, enum wire_kind kind,
                    struct buf *payload);
-/* Writes a role or a login; without a value it is removed. As state_put(). */
+/* Writes a role or login row, or deletes it if `value` is empty. Returns the same codes as state_put(). */
 int access_write(struct turn *t, enum table_id table, struct bytes name, struct bytes value);
 
-/* `request` is the decoded message of each. */
+/* Request handlers. `request` is the decoded message. */
 void roles_put(struct access_ask *a, const void *request);
 void roles_drop(struct access_ask *a, const void *request);
 void roles_answer(struct access_ask *a, const void *request);
 void tokens_put(struct access_ask *a, const void *request);
 void tokens_revoke(struct access_ask *a, const void *request);
 void tokens_answer(struct access_ask *a, const void *request);
-/* Whether the holder of this token may grant now, by the roles of `roles`. */
+/* Returns whether the token is valid and has the `grant` permission, given the role definitions in `roles`. */
 bool token_grants(const struct token_row *token, const struct rolebook *roles, kith_time wall_us);
-/* Returns how many it has revoked. */
+/* Revokes the tokens that were issued through a login, and returns their number. */
 uint32_t tokens_revoke_login(struct access_ask *a, struct bytes login);
-/* Returns how many good tokens had it. */
+/* Removes the role from the tokens that have it. Returns the number of valid tokens affected. */
 uint32_t tokens_take_role(struct access_ask *a, struct bytes role);
 
 #endif

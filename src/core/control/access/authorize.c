@@ -11,15 +11,15 @@
 #include "core/wire/text.h"
 #include "lib/base/mem.h"
 
-/* One request on its way through the door. */
+/* The state of authorizing one request. */
 struct visit {
     struct control *control;
     struct turn *turn;
     struct incoming *in;
     struct authority_subject *who;
-    bool by_roles;     /* it has what its roles say, and nothing by the kind of its key */
-    bool by_http;      /* which counts its requests, and sifts what it is answered */
-    struct key32 hash; /* of its token */
+    bool by_roles;     /* permissions come only from the caller's roles, not from its kind of key */
+    bool by_http;      /* the HTTP server does the rate limiting and response filtering itself */
+    struct key32 hash; /* hash of the caller's token */
 };
 
 void authorizer_deinit(struct authorizer *d)
@@ -50,7 +50,7 @@ void authorizer_row(struct control *c, const struct turn *t, const struct row *r
     bus_holders_row(&c->door.bus, &c->context, t, row);
 }
 
-/* ---- what was decided ---- */
+/* ---- recording decisions ---- */
 
 static void log_bad_token(struct authorizer *d, struct turn *t, const struct access_decision *says)
 {
@@ -68,8 +68,8 @@ static void log_bad_token(struct authorizer *d, struct turn *t, const struct acc
     d->unlogged = 0;
 }
 
-/* The one place where each change and each refusal is known. `in` is the request; of a refusal by HTTP, the message
- * that tells of it. */
+/* Every change and every refusal passes through here. `in` is the request or, for a refusal by the HTTP server, the
+ * message that reports it. */
 static void door_decided(struct control *c, struct turn *t, const struct incoming *in,
                          const struct access_decision *says)
 {
@@ -92,7 +92,7 @@ static struct access_decision decision_of(const struct incoming *in,
     };
 }
 
-/* For a reason that is no rule. */
+/* Refuses the request for a reason other than a rule. Always returns false. */
 static bool refuse(const struct visit *v, enum fail_code code, const char *why, bool bad_token)
 {
     struct access_decision says = decision_of(v->in, v->who);
@@ -104,7 +104,7 @@ static bool refuse(const struct visit *v, enum fail_code code, const char *why, 
     return false;
 }
 
-/* Its roles allow it, but not so much of it. */
+/* Refuses a permitted request that would exceed a quota. Always returns false. */
 static bool refuse_excess(const struct visit *v, const struct needs *n, const char *why)
 {
     struct access_decision says = decision_of(v->in, v->who);
@@ -173,7 +173,7 @@ static void take_decision(struct control *c, struct turn *t, const struct incomi
     arena_deinit(&mem);
 }
 
-/* ---- who it is ---- */
+/* ---- authentication ---- */
 
 static void by_key(const struct visit *v)
 {
@@ -207,7 +207,8 @@ static enum bearer_problem by_token(struct visit *v, const struct bearing *b)
     return problem;
 }
 
-/* The request in a bearing takes its place. False: it is refused. */
+/* Replaces a `bearing` message with the request that it wraps, and authenticates the caller. Returns false if the
+ * request is refused. */
 static bool unwrap(struct visit *v)
 {
     struct incoming *in = v->in;
@@ -241,7 +242,7 @@ static bool unwrap(struct visit *v)
            refuse(v, FAIL_CODE_NOT_ALLOWED, bearer_problem_text(problem), /* bad_token= */ true);
 }
 
-/* Whether what was in a bearing could have come by itself. */
+/* Applies to an unwrapped request the protocol checks that a plain frame must pass. */
 static bool is_request(const struct incoming *in)
 {
     const struct wire_kind_info *info = frame_kind(in->envelope->kind);
@@ -251,7 +252,7 @@ static bool is_request(const struct incoming *in)
            info->kind != WIRE_ACCESS_DECISION && authority_sends(in->who.kind, verb);
 }
 
-/* ---- whether it may ---- */
+/* ---- authorization ---- */
 
 static bool may_change(enum authority_verb verb)
 {
@@ -259,7 +260,8 @@ static bool may_change(enum authority_verb verb)
            verb != AUTHORITY_SUBSCRIBE;
 }
 
-/* Keys are read by the message that changes them. A key of the message bus counts when it is for managing that. */
+/* Returns whether the request really is a change. change_keys is also used to read keys, and get_bus_key counts only
+ * if it asks to manage the bus. */
 static bool needs_to_write(const struct needs *n, const struct incoming *in)
 {
     bool bus = in->envelope->kind == WIRE_GET_BUS_KEY;
@@ -287,10 +289,10 @@ static bool judge(const struct visit *v, struct needs *n, bool changes)
     if (found == NEEDS_UNREADABLE) {
         if (v->by_roles)
             reply_bad(v->turn, v->in, &err);
-        return !v->by_roles; /* the part that it is for says the same */
+        return !v->by_roles; /* the request's handler reports the same error */
     }
     if (found == NEEDS_UNTAUGHT && v->in->who.kind == PRINCIPAL_KIND_CLIENT)
-        return true; /* what a client's key sends at all it may */
+        return true; /* a client key may do whatever the protocol check lets it send */
     for (uint32_t i = 0; i < n->count; i++) {
         if (!may(v->who, n->items[i].may, n->items[i].on, &verdict))
             return refuse_need(v, &n->items[i], &n->causes[i], &verdict);
@@ -312,7 +314,7 @@ static bool judge(const struct visit *v, struct needs *n, bool changes)
     return true;
 }
 
-/* What only a request by roles has to pass. */
+/* Enforces the request rate limit of the caller's roles. Returns false if the request is refused. */
 static bool pass_limits(const struct visit *v)
 {
     uint16_t kind = v->in->envelope->kind;
@@ -324,8 +326,8 @@ static bool pass_limits(const struct visit *v)
                   /* bad_token= */ false);
 }
 
-/* Whoever has lost the right to a program that it runs cannot even say goodbye to it, so that is done here.
- * Returns false, as a refusal does. */
+/* Closes the exec session that a refused request continues, because a caller that lost the permission cannot close
+ * it. Always returns false. */
 static bool end_exec(const struct visit *v)
 {
     struct incoming end = *v->in;
@@ -342,7 +344,7 @@ static bool end_exec(const struct visit *v)
                                              .daemon = asked.daemon,
                                              .node = asked.node});
         end.payload = buf_bytes(&payload);
-        end.route = 0; /* what it has printed meanwhile is for nobody */
+        end.route = 0; /* discard any pending output */
         exec_ask(&v->control->reads, &v->control->context, v->turn, &end, /* forwarded= */ false);
     }
     buf_deinit(&payload);
@@ -363,7 +365,7 @@ static bool admit(struct visit *v)
         return false;
     if (v->by_roles && !v->by_http && !admin)
         in->sift = response_filter_apply;
-    /* An admin's change is looked into only for its line, and for the limits that roles can have. */
+    /* An admin's change is examined only for its audit line and for role quotas. */
     bool matters =
         changes && (v->by_roles || recording_wants(v->control->context.audit, in->envelope->kind));
     bool good = (admin && !matters) || judge(v, &n, changes);

@@ -9,7 +9,7 @@
 
 #define NAMED_MAX BUS_HOLDER_ROW_NAMED_MAX_ITEMS
 
-/* A token as the servers are to know it. */
+/* A token holder as a user of the bus servers. */
 struct holder {
     struct bus_user user;
     struct bytes edition;
@@ -18,7 +18,7 @@ struct holder {
 static struct holder describe(const struct authority_subject *who, struct bytes hash,
                               const struct bus_holder_row *row, struct arena *mem)
 {
-    /* No service's name begins with a $. An accessor would not do: another token may get the same one later. */
+    /* The $ avoids collisions with service names. The accessor is not used, because a later token may reuse it. */
     struct holder h = {.user.name = bytes_str(arena_printf(mem, "$%s", bearer_uuid(hash).s))};
     struct arena scratch = {0};
     struct bus_permissions rights;
@@ -46,7 +46,7 @@ static struct bus_holder_row read_row(struct bytes value, struct arena *mem)
     return bus_holder_row_decode(&row, value, mem, &err) ? (struct bus_holder_row){0} : row;
 }
 
-/* ---- whom the servers know ---- */
+/* ---- the servers' user list ---- */
 
 void bus_holders_row(struct bus_holders *h, struct context *c, const struct turn *t,
                      const struct row *row)
@@ -103,9 +103,9 @@ kith_time bus_holders_settle(struct bus_holders *h, struct context *c, const str
     return h->until_ms ? t->now_us + (h->until_ms * KITH_MS - t->wall_us) : KITH_NEVER;
 }
 
-/* ---- who asks for a key ---- */
+/* ---- key requests ---- */
 
-/* Empty: it came without one. */
+/* Returns the hash of the caller's token; empty if it has none. */
 static struct bytes hash_of_token(const struct access_ask *a)
 {
     const struct token_row *token = a->in->rights->token;
@@ -113,7 +113,8 @@ static struct bytes hash_of_token(const struct access_ask *a)
     return token ? rolebook_hash_of(token) : (struct bytes){0};
 }
 
-/* Adds what it needs and has not yet; the oldest names give way. Returns it as it is then. */
+/* Adds to *row each requested object that changes the holder's permissions, evicting the oldest beyond NAMED_MAX.
+ * Returns the updated holder. */
 static struct holder add_named(struct access_ask *a, const struct get_bus_key *r, struct bytes hash,
                                struct bus_holder_row *row)
 {
@@ -138,7 +139,8 @@ static struct holder add_named(struct access_ask *a, const struct get_bus_key *r
     return describe(a->in->rights, hash, row, &a->mem);
 }
 
-/* Removes the rows of tokens that have ended. Whether there is room for more then. */
+/* Deletes the rows of invalid tokens. Returns whether there is capacity for more permissions and, if `is_new`, for
+ * another holder. */
 static bool make_room(struct access_ask *a, bool for_another)
 {
     const struct bus_users *all = &a->context->catalog.bus_users;
@@ -156,7 +158,7 @@ static bool make_room(struct access_ask *a, bool for_another)
     return bytes < BUS_HOLDERS_BYTES && (!for_another || all->count < BUS_HOLDERS_MAX);
 }
 
-/* False: it cannot be, and the answer says so. */
+/* Stores the row if it changed. On failure, sends an error response and returns false. */
 static bool keep(struct access_ask *a, struct bytes hash, const struct row *held,
                  const struct bus_holder_row *row)
 {

@@ -10,21 +10,22 @@
  */
 #include "core/control/access/access_requests.h"
 
-#define BUS_HOLDERS_MAX   256u
-#define BUS_HOLDERS_BYTES (96u << 10) /* of their rights together; beyond it nobody gets more */
+#define BUS_HOLDERS_MAX 256u
+/* Total size of all holders' permissions; beyond it, no holder or name is added. */
+#define BUS_HOLDERS_BYTES (96u << 10)
 
-struct bus_holders {  /* a zeroed one is valid */
-    bool made;        /* the catalog's bus_users are as rows and roles say, */
-    int64_t until_ms; /* and no token of them expires before; wall clock, 0: none does */
+struct bus_holders {  /* zero-initialize before use */
+    bool made;        /* the catalog's bus_users match the current rows and roles */
+    int64_t until_ms; /* wall-clock time when the first of their tokens expires; 0 if none does */
 };
 
-/* A row of the rolebook or of table bus_holder has changed. */
+/* Call when a row of a rolebook table or of table bus_holder has changed. */
 void bus_holders_row(struct bus_holders *h, struct context *c, const struct turn *t,
                      const struct row *row);
-/* Returns when to come again. */
+/* Rebuilds the bus users if they are outdated. Returns the next deadline. */
 kith_time bus_holders_settle(struct bus_holders *h, struct context *c, const struct turn *t);
 
-/* Message get_bus_key, decoded. */
+/* Handles a decoded get_bus_key request. */
 void bus_holders_answer(struct access_ask *a, const void *request);
 
 #endif

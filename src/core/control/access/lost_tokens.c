@@ -19,7 +19,7 @@ static bool has_its_slot(const struct catalog *c, const struct ulid *node, const
     return p && ulid_equal(&p->row.instance, &id);
 }
 
-/* True: some of its tokens are refused. */
+/* Returns true if any token of the host's instances is suspended. */
 static bool look_at_host(struct control *c, const struct turn *t, const struct ulid *node,
                          bool lives)
 {

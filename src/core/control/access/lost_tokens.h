@@ -9,7 +9,7 @@
 
 struct control;
 
-/* Once a second. */
+/* Suspends and restores the tokens. Call once a second. */
 void lost_tokens_look(struct control *c, const struct turn *t);
 
 #endif

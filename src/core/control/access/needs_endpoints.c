@@ -1,18 +1,20 @@
-/* What those need who register endpoints and prepared queries: a name stands for what is held under it now, too. */
+/* The permissions required to register endpoints and prepared queries. A request that names an existing object also
+ * needs permission on that object as it is now. */
 #include "core/control/access/required_permissions.h"
 #include "core/control/control_internal.h"
 #include "core/control/endpoints/queries.h"
 #include "core/control/endpoints/registrar.h"
 #include "core/control/requests/find_instance.h"
 
-/* A check that is a program is run by the peer, with the daemon's rights. */
+/* A script check runs on the host with the daemon's privileges. */
 static void plan_needs(struct needs *n, const struct check_plan *plan)
 {
     if (plan && plan->kind == RUN_KIND_SCRIPT)
         needs_here(n, ACCESS_RIGHT_RUN, OBJECT_KIND_NODE);
 }
 
-/* Of a service; or of a host that is no member, or of both; or of this host's own checks. */
+/* A registration belongs to a service, to an external host, or to both. With neither, it holds this host's own
+ * checks. */
 static void row_needs(struct needs *n, const struct registration_row *row)
 {
     struct bytes host = registration_meta(row, LOOKUP_META_HOST);
@@ -25,7 +27,7 @@ static void row_needs(struct needs *n, const struct registration_row *row)
         needs_here(n, ACCESS_RIGHT_WRITE, OBJECT_KIND_NODE);
 }
 
-/* What is not there needs nothing: the answer says that it is not. */
+/* A missing registration needs no permission: the handler reports that it does not exist. */
 static void held_needs(struct needs *n, const struct registration *held)
 {
     if (held)
@@ -53,7 +55,7 @@ void needs_register(struct needs *n, const void *request)
     row_needs(n, &row);
     for (uint32_t i = 0; i < r->checks_n; i++)
         plan_needs(n, r->checks[i].plan);
-    if (!authority_is_admin(n->who)) /* who may replace anything is spared the search */
+    if (!authority_is_admin(n->who)) /* an admin may replace anything, so skip the lookup */
         held_needs(n, named(n, r->name.len ? r->name : registrar_name(&row, &n->mem)));
 }
 
@@ -68,7 +70,7 @@ void needs_register_all(struct needs *n, const void *request)
         needs_add(n, ACCESS_RIGHT_WRITE, authority_all(OBJECT_KIND_SERVICE));
         return;
     }
-    /* With one that cannot be read none is taken. */
+    /* If one endpoint cannot be decoded, the handler accepts none. */
     for (uint32_t i = 0;
          i < count && !register_endpoint_decode(&one, r->endpoints[i], &n->mem, &err); i++)
         needs_register(n, &one);

@@ -1,4 +1,4 @@
-/* What those need who use keys, sessions and topics. */
+/* The permissions required for KV keys, sessions and topics. */
 #include "core/control/access/required_permissions.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/control_internal.h"
@@ -11,7 +11,7 @@
 static void key_op_needs(struct needs *n, const struct key_op *op)
 {
     switch (op->kind) {
-    case KEY_OP_KIND_GET_TREE: /* the answer is sifted */
+    case KEY_OP_KIND_GET_TREE: /* the response is filtered instead */
         return;
     case KEY_OP_KIND_GET:
     case KEY_OP_KIND_GET_OR_EMPTY:
@@ -32,7 +32,7 @@ static void key_op_needs(struct needs *n, const struct key_op *op)
         needs_add(n, ACCESS_RIGHT_WRITE,
                   (struct access_object){OBJECT_KIND_KEY, op->key, .prefix = true});
         return;
-    default: /* what peers ask of each other */
+    default: /* internal operations between peers */
         NEED_ALL(GRANT, ANY);
     }
 }
@@ -51,7 +51,7 @@ void needs_remote_keys(struct needs *n, const void *request)
 {
     const struct read_abroad *r = request;
 
-    if (!r->tree) /* a tree is sifted */
+    if (!r->tree) /* the response for a tree is filtered instead */
         NEED(READ, KEY, r->key);
 }
 

@@ -1,4 +1,4 @@
-/* What networks, ports, ingress names and addresses need. */
+/* The permissions required for networks, ports, ingress names and addresses. */
 #include "core/control/access/required_permissions.h"
 
 #include "core/control/catalog/service_status.h"
@@ -29,8 +29,8 @@ static const struct network_use *find(const struct network_attachment *a, struct
     return NULL;
 }
 
-/* The name of a network is protected even while no service is on it, so that nobody can join it before its stack is
- * deployed. join_needs() covers the services that are on it, which may be of several stacks or of none. */
+/* The name of a network is protected even while no service is on it, so that it cannot be joined before its stack is
+ * deployed. require_for_join() covers the services on the network, which may belong to several stacks or to none. */
 void needs_network_name(struct needs *n, struct bytes stack, const struct network_use *use)
 {
     struct bytes owner = stack_owner(n->turn->state, STACK_NETWORK, use->name, &n->mem);
@@ -44,8 +44,8 @@ void needs_network_name(struct needs *n, struct bytes stack, const struct networ
         NEED_ALL(RUN, SERVICE); /* any service may use it, and any stack may declare it */
 }
 
-/* The owners of a network are the services that list it without `external`. One that has only external users belongs
- * to the cluster. */
+/* The owners of a network are the services that list it without `external`. A network with only external users
+ * belongs to the cluster. */
 static void join_needs(struct needs *n, struct bytes stack, const struct network_use *use)
 {
     const struct catalog *c = &n->control->context.catalog;
@@ -92,7 +92,8 @@ void needs_networks(struct needs *n, const struct service_spec *spec)
 
 /* ---- ports and ingress names ---- */
 
-/* The first port of `p` that Kith may listen on; 0: none. The ingress opens its ports only when it is used. */
+/* Returns the first port of `p` that is reserved for Kith, or 0. The ingress ports count even while closed, because
+ * the ingress opens them only on first use. */
 static unsigned own_port(struct needs *n, const struct published_port *p)
 {
     struct ingress_settings ingress = ingress_effective(n->turn->state, &n->mem);
@@ -161,7 +162,8 @@ void needs_ingress(struct needs *n, const struct service *s, const struct servic
     n->cause.what = arena_printf(&n->mem, "the ingress name " BYTES_FMT, BYTES_ARG(route.name));
     if (owner)
         needs_owner(n, OBJECT_KIND_SERVICE, owner->service->row.name);
-    /* The wildcard's certificate is valid for these names, and it would get their requests after them. */
+    /* A wildcard's certificate is valid for the names that it covers, and it would receive their requests once their
+     * owners release them. */
     while ((covered = ingress_claims_next_covered(c, route.name, covered)) != NULL) {
         if (!validate_may(n->who, ACCESS_RIGHT_RUN, covered->service->row.name)) {
             needs_owner(n, OBJECT_KIND_SERVICE, covered->service->row.name);
@@ -177,7 +179,7 @@ static bool is_one_of(uint8_t letter, const char *letters)
     return letter && strchr(letters, letter);
 }
 
-/* `name` is in lower case; empty if it has other characters than DNS allows. */
+/* `name` is in lower case, or empty if it had characters that DNS does not allow. */
 static bool is_remote_name(struct bytes name)
 {
     name.len -= name.len && name.data[name.len - 1] == '.';
@@ -205,7 +207,8 @@ void needs_address(struct needs *n, struct bytes host)
         NEED_ALL(RUN, NODE);
 }
 
-/* Hosts that confine services refuse these when they connect, as they do behind a DNS name or a redirect. */
+/* Hosts that confine services refuse IPv4 loopback addresses at connect time, as they do when a DNS name or a
+ * redirect leads to one. */
 static bool is_left_to_hosts(const struct needs *n, struct bytes host)
 {
     uint32_t address;
@@ -248,13 +251,13 @@ static bool has_own_network(const struct catalog *c, const struct service_spec *
     return owner && spec_is_private(service_spec(c, owner));
 }
 
-/* On the host's network, any port that the instance was not given is another program's. */
+/* On the host's network, any port that was not assigned to the instance belongs to another program. */
 void needs_forward(struct needs *n, struct bytes instance, uint16_t port)
 {
     const struct context *c = &n->control->context;
     const struct instance *i = find_instance_for_exec(c, instance);
 
-    if (!i) /* the request fails */
+    if (!i) /* the handler rejects the request */
         return;
     const struct service_spec *spec =
         version_spec(n->turn->state, &i->service->id, instance_spec(i), &n->mem);

@@ -1,5 +1,5 @@
-/* A service gets no access that the caller who applies it lacks. proto/service.toml says which kind of permission each
- * field needs, and value_needs() says what each kind means. */
+/* A service must not get access that the caller who applies it lacks. proto/service.toml declares which kind of
+ * permission each field needs, and require_for_value() implements each kind. */
 #include "core/control/access/required_permissions.h"
 
 #include "core/control/catalog/spec_fields.h"
@@ -16,15 +16,16 @@
 
 #define KIND(name) (1u << WIRE_NEEDS_##name)
 #define BUS_KINDS  (KIND(PUBLISH) | KIND(SUBSCRIBE) | KIND(STREAM) | KIND(FUNCTION))
-/* These depend on more than the field's value, and compare with the present version themselves. */
+/* These kinds depend on more than the field's value, and do their own comparison with the current version. */
 #define CLAIM_KINDS (KIND(NETWORK) | KIND(INGRESS) | KIND(PORT))
 
 struct check {
     struct needs *needs;
     const struct apply *request;
     const struct service_spec *spec;
-    const struct service *service; /* NULL: it is new */
-    unsigned kept; /* kinds that need nothing for a value that the service has already */
+    const struct service *service; /* NULL if the service is new */
+    /* Mask of the kinds that need no permission if the service already has the value. */
+    unsigned kept;
     bool ports_done;
 };
 
@@ -41,8 +42,8 @@ void needs_longer_stacks(struct needs *n, struct bytes stack, struct bytes name,
     }
 }
 
-/* A caller that may run its owner may use a volume. A stack creates only those that carry its prefix, so that it cannot
- * take the name of another stack's volume beforehand. */
+/* A caller may use a volume if it may run the volume's owner. A stack creates only volumes with its own prefix, so
+ * that it cannot squat on the name of another stack's volume. */
 void needs_volume(struct needs *n, struct bytes name, struct bytes own_stack)
 {
     const struct volume *v = volumes_find(&n->control->context.catalog.volumes, name);
@@ -72,7 +73,7 @@ void needs_pushed_image(struct needs *n, struct bytes reference)
         NEED(RUN, SERVICE, owner.name);
 }
 
-/* For the service itself, whatever its keys are. */
+/* Adds the permissions for the service itself, regardless of its fields. */
 static void own_needs(struct needs *n, const struct service_spec *spec)
 {
     struct access_object service = authority_one(OBJECT_KIND_SERVICE, spec->name);
@@ -82,7 +83,8 @@ static void own_needs(struct needs *n, const struct service_spec *spec)
         NEED(RUN, STACK, spec->stack.name);
         (void)may(n->who, ACCESS_RIGHT_RUN, service, &verdict);
     }
-    /* No rule on its stack covers the name of a service that does not exist yet, but a deny on the name counts. */
+    /* A stack rule does not cover the name of a service that does not exist yet, but a `deny` on the name still
+     * applies. */
     bool denied = verdict.role.len && verdict.rule.may == ACCESS_RIGHT_DENY &&
                   verdict.rule.on.kind == OBJECT_KIND_SERVICE && verdict.rule.on.name.len;
 
@@ -115,7 +117,8 @@ static bool reaches_host(const struct service_spec *spec, const struct spec_valu
     }
 }
 
-/* Adds nothing that the caller has: the audit log lists what a request changes, not what it refers to. */
+/* Adds the permission only if the caller lacks it: the audit log lists the objects that a request changes, not those
+ * that it refers to. */
 static void reference_needs(const struct check *of, enum access_right right, struct bytes name)
 {
     struct needs *n = of->needs;
@@ -124,7 +127,7 @@ static void reference_needs(const struct check *of, enum access_right right, str
 
     if (validate_may(n->who, right, present) || spec_claims_requested(of->request, name))
         return;
-    /* No rule covers a service of its own stack that is not deployed yet. */
+    /* No rule covers a service of the same stack that is not deployed yet. */
     if (right == ACCESS_RIGHT_SEE && !s && stack.len &&
         bytes_starts(name,
                      bytes_of(of->spec->name.data,
@@ -195,14 +198,15 @@ static void value_needs(struct check *of, const struct spec_value *value, struct
         if (spec_mounts_volume(of->spec, text))
             needs_volume(n, text, of->spec->stack.name);
         break;
-    case WIRE_NEEDS_STACK: /* own_needs() has added the stack itself */
+    case WIRE_NEEDS_STACK: /* require_for_service() has added the stack itself */
         if (!of->service)
             needs_longer_stacks(n, text, of->spec->name, '-');
         break;
     case WIRE_NEEDS_SEE:
         reference_needs(of, ACCESS_RIGHT_SEE, text);
         break;
-    case WIRE_NEEDS_SHARE: /* else it is a tag, and stays one: commands/spec_claims.h */
+    /* A name that is not a service is a tag, and remains one (commands/spec_claims.h). */
+    case WIRE_NEEDS_SHARE:
         if (catalog_find(&n->control->context.catalog, text))
             reference_needs(of, ACCESS_RIGHT_RUN, text);
         break;
@@ -231,7 +235,7 @@ static bool differs(void *arg, const struct spec_value *other)
                          : wire_field_equal(value->field, value->owner, other->owner));
 }
 
-/* Whether the present version has this value, and needs the same permission for it. */
+/* Returns whether the current version has this value too, and needs the same permission for it. */
 static bool is_kept(const struct check *of, struct spec_value value, struct bytes text)
 {
     const struct catalog *c = &of->needs->control->context.catalog;
@@ -241,7 +245,7 @@ static bool is_kept(const struct check *of, struct spec_value value, struct byte
            reaches_host(present, &value, text) && !spec_walk(present, differs, &value);
 }
 
-/* In the words of a service file, which differ from the names of some fields. */
+/* Names the cause in the terms of a service file, which differ from some field names. */
 static const char *cause_of(const struct spec_value *value, struct bytes text, struct arena *mem)
 {
     switch (value->field->rule.needs) {
@@ -301,7 +305,7 @@ static void spec_needs(struct needs *n, const struct apply *request,
         &(struct check){.needs = n, .request = request, .spec = spec, .service = s, .kept = kept});
 }
 
-/* A name that the service has already tells the caller nothing new. */
+/* A reference that the service already has reveals nothing new, so it needs no `see` permission. */
 void needs_apply(struct needs *n, const struct apply *request)
 {
     for (uint32_t i = 0; i < request->specs_n; i++) {
@@ -315,7 +319,8 @@ static bool is_unconfined(const struct service_spec *spec)
     return spec->network.mode == NETWORK_MODE_HOST && !spec->network.confined;
 }
 
-/* A rollback keeps the user id and the confinement of `kept`, which may be NULL. A container may have neither. */
+/* Returns whether a rollback to `previous` would remove the service's isolation. The rollback keeps the user id and
+ * the confinement of `kept`, which may be NULL. A container may have neither. */
 static bool ends_isolation(const struct service_spec *present, const struct service_spec *kept,
                            const struct service_spec *former)
 {
@@ -324,8 +329,8 @@ static bool ends_isolation(const struct service_spec *present, const struct serv
            (is_unconfined(former) && !is_unconfined(present) && !(kept && kept->network.confined));
 }
 
-/* A rollback must not bring back a key that an administrator has removed. In a batch it starts from whatever version
- * the service has by then. */
+/* A rollback must not restore a field that an administrator has removed. In a batch, the version that it replaces is
+ * not known in advance. */
 void needs_rollback(struct needs *n, struct bytes service, const struct ulid *version)
 {
     const struct catalog *c = &n->control->context.catalog;

@@ -28,7 +28,7 @@ static bool is_first_of_key(const struct change_keys *request, uint32_t at)
     return i == at;
 }
 
-/* At most: what a transaction deletes or writes twice is not taken off. */
+/* An upper bound: deletions and repeated writes within the transaction are not subtracted. */
 static struct usage growth(const struct turn *t, const struct change_keys *request,
                            struct arena *mem)
 {
@@ -50,7 +50,7 @@ static struct usage growth(const struct turn *t, const struct change_keys *reque
     return more;
 }
 
-/* Where its rules let it write keys; these may overlap. */
+/* Lists the keys and prefixes that the principal's rules allow it to write. They may overlap. */
 static uint32_t list_places(const struct authority_subject *who, struct access_object **ret,
                             struct arena *mem)
 {
@@ -79,7 +79,7 @@ static bool has_key(const struct access_object *place, struct bytes key)
     return place->prefix ? bytes_starts(key, place->name) : bytes_equal(key, place->name);
 }
 
-/* A key counts at the first place that has it. */
+/* Each key is counted only in the first scope that contains it. */
 static struct usage usage_of(const struct turn *t, const struct authority_subject *who,
                              struct arena *mem)
 {
@@ -145,7 +145,7 @@ static uint32_t count_new(const struct catalog *all, const struct service_spec *
     return more;
 }
 
-/* At most: what a batch removes, or applies twice, is not taken off. */
+/* An upper bound: services that a batch removes or applies twice are not subtracted. */
 static uint32_t count_created(const struct catalog *all, const struct incoming *in,
                               struct arena *mem)
 {

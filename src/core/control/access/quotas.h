@@ -7,7 +7,7 @@
  */
 #include "core/control/common/context.h"
 
-/* NULL, or which limit the request would go beyond; in mem. */
+/* Returns NULL if the request is within the quotas, or an error message in `mem`. */
 const char *quotas_excess(const struct context *c, const struct turn *t, const struct incoming *in,
                           const struct authority_subject *who, struct arena *mem);
 

@@ -9,8 +9,9 @@
 #include "core/wire/gen/heal.h"
 #include "core/wire/telemetry_rules.h"
 
-#define NAMED_MAX PUT_ROLES_ROLES_MAX_ITEMS /* objects that a request names beside its needs */
-#define NAMED_FEW 3 /* and one that puts no roles: a token's name, accessor and issuer */
+/* Objects that put_roles names, besides those of its permissions. */
+#define NAMED_MAX PUT_ROLES_ROLES_MAX_ITEMS
+#define NAMED_FEW 3 /* the same for other requests: a token's name, accessor and issuer */
 
 void recording_deinit(struct recording *r)
 {
@@ -24,13 +25,13 @@ bool recording_wants(const struct audit *a, uint16_t kind)
     switch (kind) {
     case WIRE_PUT_AUDIT_SETTINGS:
         return true;
-    case WIRE_PLAN_PARCELS: /* what they carry is counted at the bridge */
+    case WIRE_PLAN_PARCELS: /* replication batches are counted at the bridge */
     case WIRE_CARRY_PARCEL:
         return false;
     case WIRE_REPORT_ENDPOINT:
     case WIRE_RENEW_SESSION:
     case WIRE_GIVE_FIGURES:
-    case WIRE_PUT_BLOB: /* the change that uses it has a line */
+    case WIRE_PUT_BLOB: /* the change that uses the blob is audited */
     case WIRE_PUT_LAYER:
     case WIRE_RESOLVE_IMAGES:
     case WIRE_REPORT_FLAG:
@@ -41,7 +42,7 @@ bool recording_wants(const struct audit *a, uint16_t kind)
     }
 }
 
-/* ---- what a decision says ---- */
+/* ---- fields from the decision ---- */
 
 static struct bytes kept(struct recording *r, struct buf *text)
 {
@@ -51,7 +52,7 @@ static struct bytes kept(struct recording *r, struct buf *text)
     return ret;
 }
 
-/* One request has many needs of one object, mostly side by side. */
+/* Skips recent duplicates. A request often needs many permissions on one object, and they are mostly adjacent. */
 static void add_object(struct recording *r, struct buf *text)
 {
     uint32_t at = r->objects_n > AUDIT_LINE_OBJECTS ? r->objects_n - AUDIT_LINE_OBJECTS : 0;
@@ -73,7 +74,7 @@ static void take_needs(struct recording *r, const struct access_decision *says, 
         const struct access_rule *need = &says->needs[i];
 
         if (says->allowed && need->on.kind == OBJECT_KIND_KEY && need->may < ACCESS_RIGHT_WRITE)
-            continue; /* a transaction has only looked at it */
+            continue; /* the transaction only read this key */
         if (!r->objects_n)
             r->entry.right = bytes_str(access_right_name(need->may));
         access_print_object(&text, &need->on);
@@ -88,7 +89,7 @@ static void take_needs(struct recording *r, const struct access_decision *says, 
     buf_deinit(&text);
 }
 
-/* Of a caller at the daemon's socket ZeroMQ says localhost:UID:GID:PID. */
+/* Formats the caller's address. For the daemon's socket, ZeroMQ reports localhost:UID:GID:PID. */
 static struct bytes place_of(struct recording *r, struct bytes from)
 {
     struct bytes numbers[3] = {{0}}, prefix = bytes_str("localhost:");
@@ -123,7 +124,7 @@ static void begin(struct recording *r, const struct incoming *in,
     take_needs(r, says, in->envelope->kind == WIRE_PUT_ROLES ? NAMED_MAX : NAMED_FEW);
 }
 
-/* The holder of a key has chosen its name himself, so its id stands where a token has its accessor. */
+/* The holder of a key chooses its own name, so the key's id is logged in place of a token's accessor. */
 static void name_key(struct recording *r, const struct incoming *in,
                      const struct access_decision *says)
 {
@@ -132,7 +133,7 @@ static void name_key(struct recording *r, const struct incoming *in,
         r->entry.accessor = arena_bytes(&r->mem, bytes_str(ulid_text(&in->who.id).s));
 }
 
-/* Many objects take several lines. */
+/* Writes one line for every AUDIT_LINE_OBJECTS objects. */
 static void write_lines(struct recording *r, struct audit *a, struct turn *t)
 {
     uint32_t at = 0;
@@ -147,11 +148,11 @@ static void write_lines(struct recording *r, struct audit *a, struct turn *t)
     } while (at < r->objects_n);
 }
 
-/* ---- what a request says beyond its needs ---- */
+/* ---- fields from the request ---- */
 
 struct telling {
     struct recording *to;
-    bool by_host; /* the daemon itself asks, or the owner of its socket */
+    bool by_host; /* the caller is the daemon itself or the owner of its socket */
     struct buf detail;
 };
 
@@ -190,7 +191,7 @@ static void tell_batch(struct telling *x, const struct submit_batch *request)
     }
 }
 
-/* It needs a right on everything, but is about one stream. */
+/* The request needs a permission on everything, but affects one stream. */
 static void tell_bus_change(struct telling *x, const struct bus_change *request)
 {
     x->to->entry.verb = bytes_str(bus_change_kind_name(request->kind));
@@ -219,7 +220,7 @@ static void tell_roles(struct telling *x, const struct put_roles *request)
         name(x, "role", request->roles[i].name);
 }
 
-/* The daemon makes the token of whoever signs in, but it is that person who has asked. */
+/* The daemon creates the token for a sign-in, but the line is attributed to the user. */
 static void tell_sign_in(struct telling *x, const struct token_row *token, struct bytes accessor)
 {
     struct audit_entry *entry = &x->to->entry;
@@ -269,7 +270,7 @@ static void tell_residency(struct telling *x, const struct put_residency *reques
         buf_printf(&x->detail, "rules: %u", (unsigned)request->rules_n);
 }
 
-/* Where the data goes. A refused URL may hold a password. */
+/* Lists the destinations, unless the settings are invalid: a rejected URL may contain a password. */
 static void tell_telemetry(struct telling *x, const struct telemetry_settings *s)
 {
     uint32_t sinks = telemetry_rules_sinks(s);
@@ -297,7 +298,8 @@ static void tell_login(struct telling *x, const struct put_login *request)
     buf_str(&x->detail, request->drop ? "removed" : "");
 }
 
-/* Its arguments may be passwords. False: it goes on with a program that runs. */
+/* Logs only the program name, because arguments may contain passwords. Returns false if the request continues an
+ * existing session. */
 static bool tell_exec(struct telling *x, const struct exec *request)
 {
     struct bytes program = request->argv_n ? request->argv[0] : bytes_str("the profiler");
@@ -310,7 +312,7 @@ static bool tell_exec(struct telling *x, const struct exec *request)
     return request->argv_n || request->profile_ms;
 }
 
-/* False: it gets no line. */
+/* Returns false if the request should not be logged. */
 static bool tell(struct telling *x, enum wire_kind kind, const void *request)
 {
     if (kind == WIRE_CHANGE)
@@ -351,7 +353,8 @@ static bool tell(struct telling *x, enum wire_kind kind, const void *request)
         tell_residency(x, request);
     else if (kind == WIRE_PUT_HEAL_FLOWS)
         buf_str(&x->detail, ((const struct put_heal_flows *)request)->flows.on ? "on" : "off");
-    else if (kind == WIRE_GET_BUS) /* with a token it only asks where the servers are */
+    else if (kind == WIRE_GET_BUS)
+        /* With a token and no service, it only queries the servers' addresses. */
         return ((const struct get_bus *)request)->service.len || !x->to->entry.accessor.len;
     return kind != WIRE_EXEC || tell_exec(x, request);
 }
@@ -365,7 +368,7 @@ static bool describe(struct recording *r, const struct incoming *in)
 
     if (!info ||
         (authority_verb_of(info->kind) == AUTHORITY_REGISTER && info->kind != WIRE_MAINTAIN))
-        return true; /* these are many, and their needs say all */
+        return true; /* registrations are frequent, and their permissions describe them fully */
     void *request = arena_alloc(&r->mem, info->type->size);
 
     if (wire_decode(request, info->type, in->payload, &r->mem, &err) == 0)
@@ -391,7 +394,7 @@ static void take_refusal(struct audit *a, struct turn *t, const struct incoming 
     if (in->envelope->kind == WIRE_CHANGE || in->envelope->kind == WIRE_CHANGE_KEYS ||
         in->envelope->kind == WIRE_BUS_CHANGE)
         (void)describe(&r, in);
-    r.entry.command = (struct ulid){{0}}; /* there is no such command */
+    r.entry.command = (struct ulid){{0}}; /* no command was created */
     name_key(&r, in, says);
     write_lines(&r, a, t);
     recording_deinit(&r);
@@ -413,9 +416,10 @@ void recording_take(struct recording *r, struct audit *a, struct turn *t, const 
     r->effects_from = t->out->count;
 }
 
-/* ---- what came of a change ---- */
+/* ---- the outcome of a change ---- */
 
-/* Of the answer that this step has given. 0: it has given none, or that is no failure. */
+/* Returns the failure code of the response sent in this step, or 0 if there is no response or no failure. Also
+ * records the command id from the response. */
 static enum fail_code read_answer(struct recording *r, const struct turn *t)
 {
     struct wire_error err;
@@ -440,6 +444,7 @@ static enum fail_code read_answer(struct recording *r, const struct turn *t)
     return 0;
 }
 
+/* Delays the change's outgoing effects until its audit line is on disk. */
 static void hold_effects(const struct recording *r, struct turn *t)
 {
     for (size_t i = r->effects_from; i < t->out->count; i++) {
@@ -456,14 +461,16 @@ void recording_finish(struct recording *r, struct audit *a, struct turn *t)
     if (!r->open)
         return;
     enum fail_code code = read_answer(r, t);
-    bool again = code == FAIL_CODE_NOT_READY || code == FAIL_CODE_BUSY; /* clients repeat these */
+    /* Clients retry these, so they are rate limited. */
+    bool again = code == FAIL_CODE_NOT_READY || code == FAIL_CODE_BUSY;
 
     r->open = false;
     if (code) {
         r->entry.result = bytes_str("failed");
         r->entry.why = bytes_str(fail_code_name(code));
         r->entry.command = (struct ulid){{0}};
-        r->objects_n = r->needed_n; /* what was taken for a token's name may be the token */
+        /* A string given as a token's name may be the secret token itself. */
+        r->objects_n = r->needed_n;
     }
     if (code &&
         (!a->settings.on || (again && !audit_refusals_admit(&a->refusals, t->now_us, true))))

@@ -16,11 +16,12 @@
 
 struct audit;
 
-struct recording { /* a zeroed one is valid */
-    bool open;     /* a change is under way: */
+struct recording { /* zero-initialize before use */
+    bool open;     /* a change is in progress, and the fields below describe it */
     struct audit_entry entry;
     struct bytes *objects;
-    uint32_t objects_n, needed_n; /* all, and those that its rights are about */
+    /* All objects; the leading ones that come from required permissions. */
+    uint32_t objects_n, needed_n;
     uint64_t route, correlation;
     size_t effects_from;
     struct arena mem;
@@ -28,12 +29,13 @@ struct recording { /* a zeroed one is valid */
 
 void recording_deinit(struct recording *r);
 
-/* Whether a change of this kind gets a line. */
+/* Returns whether a change with this message kind is audited. */
 bool recording_wants(const struct audit *a, uint16_t kind);
-/* `in` is the request; of a refusal by HTTP, the message that tells of it. */
+/* Logs a refusal, or begins to record a change. `in` is the request or, for a refusal by the HTTP server, the
+ * message that reports it. */
 void recording_take(struct recording *r, struct audit *a, struct turn *t, const struct incoming *in,
                     const struct access_decision *says);
-/* The parts have done what they do about the request in this step. */
+/* Writes the lines of the change in progress. Call after the request has been handled in this step. */
 void recording_finish(struct recording *r, struct audit *a, struct turn *t);
 
 #endif

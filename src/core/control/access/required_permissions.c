@@ -43,8 +43,9 @@ static void add(struct needs *n, enum access_right right, struct access_object o
     n->items[n->count++] = (struct access_rule){right, object};
 }
 
-/* A former name or an id is no way around the rules for a service's present name. Instances go on reporting, which is
- * to write, under the name that they were started with. */
+/* For `read` and `run`, also requires the permission on the service's current name, so that a previous name or an id
+ * cannot bypass its rules. `write` is exempt, because instances keep reporting under the name that they were started
+ * with. */
 void needs_add(struct needs *n, enum access_right right, struct access_object object)
 {
     bool guarded = object.kind == OBJECT_KIND_SERVICE && !object.prefix &&
@@ -71,9 +72,9 @@ void needs_here(struct needs *n, enum access_right right, enum object_kind kind)
     needs_add(n, right, authority_one(kind, node_name(&c->catalog, &c->self)));
 }
 
-/* ---- names as people give them ---- */
+/* ---- resolving user-supplied names ---- */
 
-/* Up to the first slash; *rest is what is behind it. */
+/* Returns the text before the first slash, and sets *rest to the text after it. */
 static struct bytes first_part(struct bytes text, struct bytes *rest)
 {
     const uint8_t *slash = text.len ? memchr(text.data, '/', text.len) : NULL;
@@ -83,7 +84,7 @@ static struct bytes first_part(struct bytes text, struct bytes *rest)
     return bytes_of(text.data, len);
 }
 
-/* Of a service, a slot of it, or an instance's id. */
+/* Resolves SERVICE, SERVICE/SLOT or an instance id to a service name. */
 static struct bytes service_of(const struct needs *n, struct bytes what)
 {
     const struct instance *i = find_instance(&n->control->context, what);
@@ -105,12 +106,14 @@ static struct bytes node_of(const struct needs *n, struct bytes name_or_id)
 
 /* ---- services ---- */
 
+/* The functions with this signature are named by `permission` in proto/. Each adds the permissions that its decoded
+ * request needs. */
 static void apply(struct needs *n, const void *request)
 {
     const struct apply *r = request;
 
     needs_apply(n, r);
-    if (!r->specs_n) /* even its rejection would be written down */
+    if (!r->specs_n) /* even a rejected apply is recorded */
         NEED_ALL(RUN, SERVICE);
 }
 
@@ -121,7 +124,7 @@ static void plan(struct needs *n, const void *request)
     apply(n, &(struct apply){.specs = r->specs, .specs_n = r->specs_n});
 }
 
-/* A snapshot has all volumes of the set. */
+/* A snapshot includes all volumes of the copy set. */
 static void copy_set_needs(struct needs *n, const struct volume *v)
 {
     const struct volumes *all = &n->control->context.catalog.volumes;
@@ -137,7 +140,7 @@ static void rollback_data_needs(struct needs *n, struct bytes service)
     const struct catalog *c = &n->control->context.catalog;
     const struct service *s = catalog_find(c, service);
 
-    if (n->in_batch) /* its earlier steps may change the volumes */
+    if (n->in_batch) /* earlier steps of the batch may change the volumes */
         NEED_ALL(RUN, ANY);
     else if (s)
         copy_set_needs(n, snapshot_volume_of(c, service_spec(c, s)));
@@ -178,12 +181,13 @@ static void change(struct needs *n, const void *request)
         if (bytes_starts(r->name, bytes_str(OWN_SERVICES)))
             NEED_ALL(RUN, ANY);
         return;
-    default: /* stop_all; and undo, collect and migrate, which may be about any row */
+    default: /* stop_all, undo, collect and migrate, which may affect any row */
         NEED_ALL(RUN, ANY);
     }
 }
 
-/* The keys that it would bring back cannot be checked now. */
+/* The service gets this name only during the batch, so the fields that the rollback would restore cannot be checked
+ * now. */
 static void unbound_rollback(struct needs *n, struct bytes service)
 {
     n->cause = (struct need_cause){
@@ -229,8 +233,8 @@ static void commands(struct needs *n, const void *request)
         NEED_ALL(SEE, CLUSTER);
 }
 
-/* With a host, that host checks that the output is the named service's. An earlier release does not, but it serves only
- * the instances that the cluster lists. */
+/* If the request names a host, that host checks that the output belongs to the named service. An earlier release
+ * does not check, but serves only the instances that the cluster lists. */
 static void logs(struct needs *n, const void *request)
 {
     const struct get_logs *r = request;
@@ -264,7 +268,7 @@ static void exec(struct needs *n, const void *request)
 {
     const struct exec *r = request;
 
-    if (r->daemon) /* and no right on a service that happens to be called kithd */
+    if (r->daemon) /* a permission on a service that happens to be named kithd must not suffice */
         NEED_ALL(RUN, AGENT);
     else
         NEED(RUN, SERVICE, service_of(n, r->instance));
@@ -277,7 +281,7 @@ static void check_now(struct needs *n, const void *request)
     NEED(WRITE, SERVICE, service_of(n, ((const struct check_now *)request)->what));
 }
 
-/* A list of all is sifted; who asks for one is told why he gets none. */
+/* The full list is filtered instead. A request for one service gets an explicit refusal. */
 static void services(struct needs *n, const void *request)
 {
     struct bytes name = ((const struct get_services *)request)->service;
@@ -292,7 +296,7 @@ static void why(struct needs *n, const void *request)
     NEED(SEE, SERVICE, service_of(n, ((const struct get_why *)request)->what));
 }
 
-/* The score of a host, or of the cluster, tells of all services. */
+/* The health score of a host or of the cluster reveals information about all services. */
 static void health(struct needs *n, const void *request)
 {
     const struct catalog *all = &n->control->context.catalog;
@@ -325,7 +329,8 @@ static void history(struct needs *n, const void *request)
         NEED_ALL(SEE, CLUSTER);
 }
 
-/* Its key is the service's own, for good; the other one may do everything there, and no token gets it. */
+/* With a service, the response holds that service's permanent bus key. Without one it holds the unrestricted key,
+ * which a token holder never receives. */
 static void bus(struct needs *n, const void *request)
 {
     const struct get_bus *r = request;
@@ -353,7 +358,7 @@ static void change_volume(struct needs *n, const void *request)
 
     if (r->name.len)
         needs_volume(n, r->name, r->stack);
-    if (r->from.len) /* a clone reveals its data */
+    if (r->from.len) /* a clone exposes the source's data */
         needs_volume(n, r->from, (struct bytes){0});
     if (r->stack.len || !r->name.len)
         NEED(RUN, STACK, r->stack);
@@ -388,7 +393,8 @@ static void get_backups(struct needs *n, const void *request)
         NEED(READ, SERVICE, r->service);
 }
 
-/* A former name stands for the service that has it now. The repository has the name that was given. */
+/* A previous name resolves to the service's current name. `from` is checked as given, because the repository uses
+ * that name. */
 static void backup_source_needs(struct needs *n, enum access_right right, struct bytes service,
                                 struct bytes from)
 {
@@ -397,7 +403,7 @@ static void backup_source_needs(struct needs *n, enum access_right right, struct
     struct bytes origin = restore_drill_origin(s ? service_spec(c, s) : NULL);
 
     needs_add(n, right, authority_one(OBJECT_KIND_SERVICE, s ? s->row.name : service));
-    if (origin.len) /* its target and password may be used */
+    if (origin.len) /* a restore drill may use the backup target and password of its origin */
         needs_add(n, right, authority_one(OBJECT_KIND_SERVICE, arena_bytes(&n->mem, origin)));
     if (from.len)
         needs_add(n, right, authority_one(OBJECT_KIND_SERVICE, from));
@@ -410,7 +416,7 @@ static void get_snapshots(struct needs *n, const void *request)
     backup_source_needs(n, ACCESS_RIGHT_READ, r->service, r->from);
 }
 
-/* Other services that mount its volumes are paused or stopped. */
+/* Other services that mount the same volumes are paused or stopped. */
 static void backup_volume_needs(struct needs *n, struct bytes service)
 {
     const struct catalog *c = &n->control->context.catalog;
@@ -453,7 +459,7 @@ static void put_blob(struct needs *n, const void *request)
         NEED_ALL(RUN, SERVICE);
 }
 
-/* The hosts read images with their own credentials, so this needs what running them needs. */
+/* Hosts read images with their own credentials, so resolving an image needs the same permissions as running it. */
 static void resolve_images(struct needs *n, const void *request)
 {
     const struct resolve_images *r = request;
@@ -474,7 +480,7 @@ static void get_pushed(struct needs *n, const void *request)
         needs_pushed_image(n, r->names[i]);
 }
 
-/* A tag of the cluster decides what the services of every team get. */
+/* A cluster-wide tag determines the image for the services of every team. */
 static void change_pushed(struct needs *n, struct bytes reference)
 {
     if (image_reference_owner(reference).name.len) {
@@ -500,7 +506,7 @@ static void untag_image(struct needs *n, const void *request)
     change_pushed(n, ((const struct untag_image *)request)->reference);
 }
 
-/* ---- the rest ---- */
+/* ---- other requests ---- */
 
 static void put_flags(struct needs *n, const void *request)
 {
@@ -510,7 +516,7 @@ static void put_flags(struct needs *n, const void *request)
         NEED(WRITE, FLAG, r->flags[i].name);
 }
 
-/* Where they are sent to may be a secret. */
+/* The receivers' addresses may be secret. */
 static void alert_rules(struct needs *n, const void *request)
 {
     bool put = ((const struct get_alert_rules *)request)->put;
@@ -518,7 +524,7 @@ static void alert_rules(struct needs *n, const void *request)
     needs_add(n, put ? ACCESS_RIGHT_READ : ACCESS_RIGHT_SEE, authority_all(OBJECT_KIND_CLUSTER));
 }
 
-/* They show the values that have lost. */
+/* Conflicts expose the losing values. */
 static void conflicts(struct needs *n, const void *request)
 {
     (void)request;
@@ -529,7 +535,7 @@ static void conflicts(struct needs *n, const void *request)
     NEED_ALL(SEE, SECRET);
 }
 
-/* About himself anybody may ask, and anybody may give up his own token. */
+/* Any caller may query its own permissions, and revoke its own token. */
 static void ask_may(struct needs *n, const void *request)
 {
     if (((const struct ask_may *)request)->who.len)
@@ -542,7 +548,7 @@ static void revoke_token(struct needs *n, const void *request)
         NEED_ALL(GRANT, ACCESS);
 }
 
-/* ---- all kinds ---- */
+/* ---- dispatch ---- */
 
 /* The `permission` of a message in proto/. */
 struct request_permission {

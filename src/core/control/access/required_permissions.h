@@ -14,7 +14,7 @@
 struct control;
 struct service;
 
-/* What a permission is needed for. A zeroed one: the request itself. */
+/* Why a permission is needed. All zeros if the request itself needs it. */
 struct need_cause {
     const char *what; /* such as "artifact.url" */
     struct bytes service;
@@ -22,13 +22,14 @@ struct need_cause {
     bool is_owner;
 };
 
+/* Collects the permissions that one request needs. The caller releases `mem`. */
 struct needs {
     struct control *control;
     struct turn *turn;
     const struct authority_subject *who;
-    struct access_rule *items; /* in mem; their names there, or in the request */
-    struct need_cause *causes; /* of each item */
-    struct need_cause cause;   /* of those that are added next */
+    struct access_rule *items; /* in `mem`; their names are in `mem` or borrowed from the request */
+    struct need_cause *causes; /* one per item */
+    struct need_cause cause;   /* the cause given to the items that are added next */
     uint32_t count, room;
     bool in_batch;
     struct arena mem;
@@ -38,38 +39,39 @@ enum needs_result { NEEDS_FOUND, NEEDS_UNTAUGHT, NEEDS_UNREADABLE };
 
 enum needs_result needs_find(struct needs *n, const struct incoming *in, struct wire_error *err);
 
-/* -- between required_permissions.c and the files needs_*.c -- */
+/* -- shared with the needs_*.c files; each function adds required permissions to `n` -- */
 
-/* The services that Kith runs for itself get keys to all of the message bus. */
+/* The name prefix of Kith's own services, which get credentials for the whole message bus. */
 #define OWN_SERVICES "kith-"
 
-/* For a `struct needs *n`. */
+/* These expect a `struct needs *n` in scope. */
 #define NEED(right, kind, name)                                                                    \
     needs_add(n, ACCESS_RIGHT_##right, authority_one(OBJECT_KIND_##kind, name))
 #define NEED_ALL(right, kind) needs_add(n, ACCESS_RIGHT_##right, authority_all(OBJECT_KIND_##kind))
 
 void needs_add(struct needs *n, enum access_right right, struct access_object object);
-/* `run` on the service or stack that owns something that the request names. */
+/* Requires `run` on the service or stack that owns an object named in the request. */
 void needs_owner(struct needs *n, enum object_kind kind, struct bytes name);
-/* On this peer's own host, as a node, an agent or the place of sessions. */
+/* Requires a permission on this host, as an object of kind node, agent or session. */
 void needs_here(struct needs *n, enum access_right right, enum object_kind kind);
 
-/* needs_spec.c: what the keys of specifications need, by `needs` in proto/service.toml. */
+/* needs_spec.c: the permissions for the fields of specifications, from `needs` in proto/service.toml. */
 void needs_apply(struct needs *n, const struct apply *request);
 void needs_rollback(struct needs *n, struct bytes service, const struct ulid *version);
-/* For running it. Nothing, unless it was pushed for a stack or a service. */
+/* For running an image. Requires nothing unless the image was pushed for a stack or a service. */
 void needs_pushed_image(struct needs *n, struct bytes reference);
 void needs_bus_key(struct needs *n, const struct service_spec *spec);
 void needs_volume(struct needs *n, struct bytes name, struct bytes own_stack);
-/* For a name that starts with `stack` and the separator: `run` on each longer stack whose prefix it has too. */
+/* For a name that starts with `stack` and the separator: requires `run` on each stack with a longer name that is
+ * also a prefix of `name`. */
 void needs_longer_stacks(struct needs *n, struct bytes stack, struct bytes name, char separator);
 
-/* needs_network.c. What joining its networks needs, and what listing one of them needs. */
+/* needs_network.c: for joining a specification's networks, and for using the name of one network. */
 void needs_networks(struct needs *n, const struct service_spec *spec);
 void needs_network_name(struct needs *n, struct bytes stack, const struct network_use *use);
-/* For all fixed and published ports of `spec`. `s` is its service; NULL: it is new. */
+/* For all fixed and published ports of `spec`. `s` is its service, or NULL if the service is new. */
 void needs_ports(struct needs *n, const struct service *s, const struct service_spec *spec);
-/* For one of its ingress names. */
+/* For one ingress name of `spec`. */
 void needs_ingress(struct needs *n, const struct service *s, const struct service_spec *spec,
                    struct bytes host);
 /* For an IP address or host name that the daemon connects to on behalf of a service. */
@@ -77,7 +79,7 @@ void needs_address(struct needs *n, struct bytes host);
 void needs_url(struct needs *n, struct bytes url);
 void needs_forward(struct needs *n, struct bytes instance, uint16_t port);
 
-/* `request` is the decoded message of each. */
+/* Named by `permission` in proto/. `request` is the decoded message. */
 void needs_register(struct needs *n, const void *request);
 void needs_register_all(struct needs *n, const void *request);
 void needs_deregister(struct needs *n, const void *request);

@@ -1,4 +1,4 @@
-/* Roles are put, removed and listed. */
+/* Handles the requests that write, remove and list roles. */
 #include "core/auth/access_text.h"
 #include "core/control/access/access_requests.h"
 #include "core/control/catalog/realm_rows.h"
@@ -6,9 +6,9 @@
 #include "core/control/services/name_rules.h"
 #include "lib/base/name_index.h"
 
-/* ---- somebody has to be left who may grant ---- */
+/* ---- lockout protection: some token must keep the `grant` permission ---- */
 
-/* Whether a good token of `tokens` may, by the roles of `roles`. */
+/* Returns whether a valid token in `tokens` has `grant`, given the role definitions in `roles`. */
 static bool some_token_grants(const struct rolebook *tokens, const struct rolebook *roles,
                               kith_time wall_us)
 {
@@ -20,10 +20,10 @@ static bool some_token_grants(const struct rolebook *tokens, const struct rolebo
     return false;
 }
 
-/* A role as it is to be. */
+/* The new value of a role. */
 struct role_change {
     struct bytes name;
-    struct bytes value; /* empty: removed */
+    struct bytes value; /* empty to remove the role */
 };
 
 static bool takes_last_grant(const struct access_ask *a, const struct role_change *changes,
@@ -45,7 +45,8 @@ static bool takes_last_grant(const struct access_ask *a, const struct role_chang
     return takes;
 }
 
-/* It would be overwritten by the next copy. True: the answer says so. */
+/* Refuses to change a role of a standby realm, because the next replication would overwrite it. Returns true after
+ * sending an error response. */
 static bool is_copy(struct access_ask *a, struct bytes role)
 {
     struct realm of;
@@ -59,7 +60,7 @@ static bool is_copy(struct access_ask *a, struct bytes role)
     return true;
 }
 
-/* False: they are refused, and the answer says so. */
+/* On failure, sends an error response and returns false. */
 static bool write_changes(struct access_ask *a, const struct role_change *changes, uint32_t n,
                           bool force)
 {
@@ -85,7 +86,8 @@ static bool write_changes(struct access_ask *a, const struct role_change *change
 
 /* ---- put ---- */
 
-/* NULL, or why this role cannot be. `requested` has the first role of each name in the request. */
+/* Returns NULL if the role is valid, or an error message. `requested` indexes the first role of each name in the
+ * request. */
 static const char *vet(struct access_ask *a, const struct name_index *requested,
                        const struct role_row *role)
 {
@@ -154,7 +156,7 @@ void roles_put(struct access_ask *a, const void *request)
         access_done(a, &r->ack, "%u roles are in effect", (unsigned)r->roles_n);
 }
 
-/* ---- removed and listed ---- */
+/* ---- remove and list ---- */
 
 static void not_found(struct access_ask *a, struct bytes name)
 {
@@ -162,7 +164,8 @@ static void not_found(struct access_ask *a, struct bytes name)
               "there is no role " BYTES_FMT ": `kith role list` lists them", BYTES_ARG(name));
 }
 
-/* Or they would have whatever role is given this name later. One that goes by its name is there without a row. */
+/* Otherwise the tokens would inherit any later role with this name. app:NAME and host:NAME exist without a row, so
+ * tokens keep them. */
 static void take_from_holders(struct access_ask *a, const struct drop_role *r)
 {
     bool stays = rolebook_knows_role(&(struct rolebook){0}, r->name);
@@ -196,7 +199,7 @@ static uint32_t list_all(const struct rolebook *rolebook, struct role_row *ret, 
     for (const struct rolebook_entry *e = rolebook_first(rolebook, TABLE_ID_ROLE); e && n < room;
          e = rolebook_next(e)) {
         ret[n] = e->role;
-        ret[n++].source = (struct bytes){0}; /* its rules say the same */
+        ret[n++].source = (struct bytes){0}; /* redundant with the rules */
     }
     return n;
 }

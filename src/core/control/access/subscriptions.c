@@ -18,7 +18,7 @@ void subscriptions_deinit(struct subscriptions *s)
     buf_deinit(&s->payload);
 }
 
-/* NULL: there is no room. */
+/* Returns NULL if the table is full. */
 static struct subscription *place_of(struct subscriptions *s, const struct ulid *client,
                                      uint64_t number)
 {
@@ -48,7 +48,7 @@ bool subscriptions_note(struct subscriptions *s, const struct incoming *in,
 
     arena_deinit(&mem);
     if (!one)
-        return unread; /* then it is refused for that */
+        return unread; /* the handler refuses a malformed request */
     one->hash = *hash;
     one->until_us = now_us + SUBSCRIPTIONS_LAST;
     buf_reset(&one->request);

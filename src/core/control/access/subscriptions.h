@@ -8,25 +8,28 @@
 #include "core/auth/rolebook.h"
 #include "core/state/turn.h"
 
-#define SUBSCRIPTIONS_MAX  4096u    /* more than a peer takes: those that have ended stay a while */
+/* Above the peer's own limit, because closed subscriptions linger here. */
+#define SUBSCRIPTIONS_MAX  4096u
 #define SUBSCRIPTIONS_LAST KITH_MIN /* the longest lease */
 
 struct subscription;
 
-struct subscriptions { /* a zeroed one is valid and empty */
+struct subscriptions { /* zero-initialize before use */
     struct subscription *items;
     uint32_t count, room;
-    uint32_t doubted;         /* the first so many are to be asked about */
-    struct envelope envelope; /* of the last end */
+    uint32_t doubted;         /* this many leading items must be authorized again */
+    struct envelope envelope; /* of the last generated `unsubscribe` */
     struct buf payload;
 };
 
 void subscriptions_deinit(struct subscriptions *s);
-/* A `subscribe` that was allowed to the token of this hash. False: there is no room. */
+/* Tracks a `subscribe` request that the token with this hash was allowed. Returns false if the table is full. */
 bool subscriptions_note(struct subscriptions *s, const struct incoming *in,
                         const struct key32 *hash, kith_time now_us);
+/* Marks all subscriptions to be authorized again. */
 void subscriptions_doubt(struct subscriptions *s);
-/* The `unsubscribe` of one that is allowed no more, borrowed until the next call. False: there is none. */
+/* Produces an `unsubscribe` request for a subscription that has expired or is no longer permitted. *ret is valid
+ * until the next call. Returns false if there is none. */
 bool subscriptions_take_end(struct subscriptions *s, struct rolebook *rolebook,
                             const struct turn *t, struct incoming *ret);
 

@@ -1,10 +1,11 @@
-/* Tokens are made, changed, revoked and listed. */
+/* Handles the requests that create, change, revoke and list tokens. */
 #include "core/control/access/access_requests.h"
 #include "core/control/common/reply.h"
 #include "core/wire/text.h"
 
 #include <stdlib.h>
 
+/* Major versions of a token's row. A later state wins over concurrent writes of an earlier one. */
 enum { MAJOR_GOOD, MAJOR_REVOKED, MAJOR_GONE };
 
 #define UUID_LEN (sizeof(struct bearer_uuid) - 1)
@@ -33,9 +34,9 @@ static void encode_list(struct access_ask *a, const struct token_row *tokens, ui
     token_list_encode(out, &says);
 }
 
-/* ---- made and changed ---- */
+/* ---- create and change ---- */
 
-/* Those that are revoked give way when there is no room. */
+/* At TOKENS_MAX, deletes the revoked and expired tokens. Returns whether another token fits. */
 static bool make_room(struct access_ask *a)
 {
     const struct rolebook *rolebook = &a->context->rolebook;
@@ -51,7 +52,7 @@ static bool make_room(struct access_ask *a)
     return count < TOKENS_MAX;
 }
 
-/* NULL, or why it cannot have them. */
+/* Returns NULL if the token's roles are valid, or an error message. */
 static const char *vet_roles(struct access_ask *a, const struct token_row *token)
 {
     const struct rolebook *rolebook = &a->context->rolebook;
@@ -68,7 +69,7 @@ static const char *vet_roles(struct access_ask *a, const struct token_row *token
     return NULL;
 }
 
-/* NULL, or why there cannot be such a one. */
+/* Builds the row of a new token. Returns NULL on success, or an error message. */
 static const char *fill_new(struct access_ask *a, const struct put_token *r, struct token_row *ret)
 {
     struct bytes hash = bytes_of(r->hash.b, sizeof(r->hash.b));
@@ -156,7 +157,7 @@ uint32_t tokens_take_role(struct access_ask *a, struct bytes role)
     return n;
 }
 
-/* ---- revoked ---- */
+/* ---- revoke ---- */
 
 static bool revoke(struct access_ask *a, const struct rolebook_entry *e)
 {
@@ -186,7 +187,7 @@ bool token_grants(const struct token_row *token, const struct rolebook *roles, k
     return may(&who, ACCESS_RIGHT_GRANT, authority_all(OBJECT_KIND_ACCESS), /* why= */ NULL);
 }
 
-/* The last token that may grant is revoked like any other, since it may have been stolen. */
+/* The last token with `grant` can be revoked like any other, since it may have been stolen. */
 void tokens_revoke(struct access_ask *a, const void *request)
 {
     const struct revoke_token *r = request;
@@ -230,7 +231,7 @@ void tokens_revoke(struct access_ask *a, const void *request)
                     n ? "is revoked" : "was revoked already", warning);
 }
 
-/* ---- listed ---- */
+/* ---- list ---- */
 
 static int compare_made(const void *a, const void *b)
 {

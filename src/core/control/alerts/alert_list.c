@@ -39,7 +39,7 @@ static bool is_meant(struct bytes what, const struct alert_row *row, struct aren
            metric_matches(what, bytes_str(both));
 }
 
-/* Peers of earlier versions wrote who came by their own socket as "local". */
+/* Earlier versions recorded callers on the local socket as "local". */
 static bool is_a_name(struct bytes by)
 {
     return by.len && !bytes_equal_str(by, "local");

@@ -13,7 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* ---- what there is ---- */
+/* ---- queries ---- */
 
 static int by_gravity(const void *a, const void *b)
 {
@@ -28,7 +28,7 @@ static int by_gravity(const void *a, const void *b)
     return bytes_compare(x->id, y->id);
 }
 
-/* All that are only counted, as one. */
+/* Returns one summary entry for the alerts over the limit, which are only counted. */
 static struct alert_info sum_up(const struct turn *t, uint32_t more, struct arena *mem)
 {
     return (struct alert_info){
@@ -92,7 +92,7 @@ void alert_answer_silences(struct turn *t, const struct incoming *in)
     arena_deinit(&mem);
 }
 
-/* Its path and query are what gives access to many: scheme and host are enough to know it by. */
+/* Reduces a URL to its host and port, which is enough to recognize it. The path and query often contain credentials. */
 static struct bytes without_secrets(struct bytes url)
 {
     size_t len = 0, slashes = 0, from = 0;
@@ -104,7 +104,7 @@ static struct bytes without_secrets(struct bytes url)
         len++;
     }
     len -= slashes == 3;
-    for (size_t i = from; i < len; i++) { /* name and password in front of the host */
+    for (size_t i = from; i < len; i++) { /* skip the user name and password */
         if (url.data[i] == '@')
             from = i + 1;
     }
@@ -141,9 +141,9 @@ void alert_answer_rules(struct turn *t, const struct incoming *in)
     rules_deinit(&set);
 }
 
-/* ---- what is said ---- */
+/* ---- changes ---- */
 
-/* When it is on disk. `warning` may be empty. */
+/* Responds once the change is on disk, or with an error if `write_error` is set. `warning` may be empty. */
 static void reply(struct turn *t, const struct incoming *in, int wrong, struct bytes warning,
                   const char *format, ...) __attribute__((format(printf, 5, 6)));
 
@@ -167,7 +167,7 @@ static void reply(struct turn *t, const struct incoming *in, int wrong, struct b
     arena_deinit(&mem);
 }
 
-/* Old members would not pass the rows on. */
+/* Refuses the request while some members are too old to replicate alert rows. */
 static bool is_ready(const struct context *c, struct turn *t, const struct incoming *in)
 {
     if (members_feature(c->catalog.members) >= FEATURE_ALERTS)
@@ -176,7 +176,7 @@ static bool is_ready(const struct context *c, struct turn *t, const struct incom
     return false;
 }
 
-/* The one alert whose id begins so; NULL: none, or several. */
+/* Returns the alert whose id has this prefix, or NULL if there is none or more than one. */
 static const struct alert *find(const struct turn *t, struct bytes what, struct arena *mem)
 {
     uint32_t n;
@@ -197,8 +197,8 @@ static const struct alert *find(const struct turn *t, struct bytes what, struct 
     return found;
 }
 
-/* A key has the name that it was made for. Who comes by the host's own socket, as all pages and the HTTP API do, is the
- * same for everybody: there people say who they are. */
+/* Returns the name to record for the caller. A key has its own name. Callers on the local socket, which the
+ * dashboard and the HTTP API use, are indistinguishable, so they supply a name. */
 static struct bytes speaker(const struct incoming *in, struct bytes says, struct arena *mem)
 {
     bool nameless = in->who.kind == PRINCIPAL_KIND_LOCAL;
@@ -220,7 +220,7 @@ static void acknowledge(struct turn *t, const struct incoming *in, const struct 
                   BYTES_ARG(what));
         return;
     }
-    if (row.at_ms < one->row.since_ms) /* by another clock */
+    if (row.at_ms < one->row.since_ms) /* since_ms may come from another host's clock */
         row.at_ms = one->row.since_ms;
     reply(t, in,
           alert_row_put(t, alert_key(ALERT_PREFIX_ACK, one->id, mem), &alert_ack_row_struct, &row,
@@ -283,7 +283,7 @@ void alert_mark(struct context *c, struct turn *t, const struct incoming *in)
     if (mark_alert_decode(&request, in->payload, &mem, &err))
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
     else if (!is_ready(c, t, in))
-        ; /* and it was told so */
+        ; /* the error response has been sent */
     else if (request.ack.len)
         acknowledge(t, in, &request, &mem);
     else if (request.silence.len)
@@ -295,7 +295,7 @@ void alert_mark(struct context *c, struct turn *t, const struct incoming *in)
     arena_deinit(&mem);
 }
 
-/* Of what whoever writes YAML cannot get wrong, but a program can. */
+/* Catches mistakes that a YAML file cannot contain, but an API client can send. Returns NULL or an error message. */
 static const char *what_is_wrong(const struct context *c, const struct alert_rules *rules,
                                  struct arena *mem)
 {
@@ -326,8 +326,8 @@ static const char *what_is_wrong(const struct context *c, const struct alert_rul
     return NULL;
 }
 
-/* Those that are only named get the address that they have: people are not told it (without_secrets()). The name of one
- * that there is not; else empty. */
+/* Fills in the stored address of each receiver marked `kept`, because clients never see the full address
+ * (redact_url()). Returns the name of such a receiver that does not exist; otherwise empty. */
 static struct bytes keep_receivers(const struct turn *t, struct alert_rules *rules,
                                    struct arena *mem)
 {

@@ -6,16 +6,16 @@
 #include "core/state/turn.h"
 
 #define ALERT_SILENCES_MAX 256u
-#define ALERT_SILENCE_TIME (1 * KITH_HOUR) /* unless one is said */
+#define ALERT_SILENCE_TIME (1 * KITH_HOUR) /* default duration */
 
 struct context;
 struct rule_set;
 
-/* get_alerts, get_silences and get_alert_rules. */
+/* Handlers for get_alerts, get_silences and get_alert_rules. */
 void alert_answer(struct turn *t, const struct incoming *in);
 void alert_answer_silences(struct turn *t, const struct incoming *in);
 void alert_answer_rules(struct turn *t, const struct incoming *in);
-/* mark_alert and put_alert_rules. */
+/* Handlers for mark_alert and put_alert_rules. */
 void alert_mark(struct context *c, struct turn *t, const struct incoming *in);
 void alert_put_rules(struct context *c, struct turn *t, const struct incoming *in);
 

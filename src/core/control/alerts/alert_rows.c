@@ -40,7 +40,7 @@ static bool read(const struct row *row, struct alert *ret, struct arena *mem)
            alert_row_decode(&ret->row, row->value, mem, &err) == 0;
 }
 
-/* Keys are in the order of their digits, so ids are in order. */
+/* Keys hold fixed-width hexadecimal ids, so key order is id order. */
 struct alert *alert_rows(const struct state *state, struct arena *mem, uint32_t *ret_n)
 {
     const struct bytes prefix = bytes_str(ALERT_PREFIX);

@@ -24,7 +24,8 @@
 #define ALERT_PREFIX_MORE    "more/"
 #define ALERT_PREFIX_TURN    "turn/"
 
-#define ALERT_KEEP (7 * 24 * KITH_HOUR) /* one that lasts is written again in time */
+/* Row lifetime; an active alert is rewritten before it expires. */
+#define ALERT_KEEP (7 * 24 * KITH_HOUR)
 
 struct alert {
     uint64_t id;
@@ -32,21 +33,21 @@ struct alert {
     int64_t expires_ms;
 };
 
-/* All of them by id, those that are over too, in mem. */
+/* Returns all alerts, including resolved ones, sorted by id, in `mem`. */
 struct alert *alert_rows(const struct state *state, struct arena *mem, uint32_t *ret_n);
 
 struct bytes alert_key(const char *prefix, uint64_t id, struct arena *mem);
-/* 1 to 16 hexadecimal digits; false: it is something else. */
+/* Parses 1 to 16 hexadecimal digits. Returns false on any other text. */
 bool alert_id_read(struct bytes text, uint64_t *ret);
 
-/* Decodes the row of this key; false: there is none. In mem. */
+/* Decodes the row with this key into `mem`. Returns false if it is missing or malformed. */
 bool alert_row_get(const struct state *state, struct bytes key, const struct wire_struct *type,
                    void *ret, struct arena *mem);
-/* As state_put(). Held for so long; 0: for ever. */
+/* Writes a row that expires after `keep_us`, or never if that is 0. Returns the same codes as state_put(). */
 int alert_row_put(struct turn *t, struct bytes key, const struct wire_struct *type,
                   const void *value, kith_time keep_us);
 
-/* How many there are beside those that are kept. */
+/* Returns the number of alerts over the limit, which have no rows. */
 uint32_t alert_rows_more(const struct state *state, struct arena *mem);
 
 #endif

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define NEWS_MS 60000 /* what changed before is no news, but was learnt late */
+#define NEWS_MS 60000 /* an older change was only replicated late, and gets no event */
 
 void alerts_deinit(struct alerts *a)
 {
@@ -19,7 +19,7 @@ void alerts_deinit(struct alerts *a)
     receivers_deinit(&a->receivers);
 }
 
-/* One look at everything. */
+/* One evaluation pass over all rules and alerts. */
 struct look {
     struct alerts *a;
     struct context *c;
@@ -28,7 +28,7 @@ struct look {
     const struct finding *found;
     uint32_t found_n;
     struct alert *rows;
-    bool *mine; /* of each: whether it is judged here */
+    bool *mine; /* per row: this host evaluates it */
     uint32_t rows_n, lasting;
 };
 
@@ -67,10 +67,11 @@ static bool is_mine(const struct look *l, const struct alert *one)
     return l->mine[one - l->rows];
 }
 
-/* ---- what is there ---- */
+/* ---- existing alerts ---- */
 
-/* Whether an alert whose condition is false here is over. After a takeover, that normally takes EVALUATOR_SURE. But a
- * healed partition brings the other side's outdated alerts, which must end before they are sent. */
+/* Returns whether an alert whose condition is false here is resolved. After a takeover, that normally takes
+ * EVALUATOR_GRACE. But a healed partition brings the other side's outdated alerts, which must be resolved before
+ * they are sent. */
 static bool is_resolved(const struct look *l, const struct alert *one)
 {
     struct bytes series = one->row.series;
@@ -121,7 +122,7 @@ static void look_at_rows(struct look *l)
     }
 }
 
-/* What another host judged, or this one before it restarted, goes on. */
+/* Adopts the active alerts that this host now evaluates, including those raised by another host or before a restart. */
 static void take_over(struct look *l)
 {
     uint64_t *lasting = arena_array(&l->mem, l->rows_n, sizeof(*lasting));
@@ -138,7 +139,7 @@ static void take_over(struct look *l)
     evaluator_take_over(&l->a->judge, lasting, n, l->t->now_us);
 }
 
-/* ---- more than are kept ---- */
+/* ---- alerts over the limit ---- */
 
 static int by_gravity(const void *a, const void *b)
 {
@@ -149,7 +150,7 @@ static int by_gravity(const void *a, const void *b)
     return x->id < y->id ? -1 : x->id > y->id;
 }
 
-/* Those beyond the limit are the same ones wherever they are looked at. */
+/* Deletes this host's alerts beyond ALERTS_MAX. The order is deterministic, so all hosts agree on which those are. */
 static void take_back(const struct look *l)
 {
     struct arena mem = {0};
@@ -168,7 +169,7 @@ static void take_back(const struct look *l)
     arena_deinit(&mem);
 }
 
-/* ---- what begins ---- */
+/* ---- new alerts ---- */
 
 static const struct alert *row_of(const struct look *l, uint64_t id)
 {
@@ -197,7 +198,8 @@ static void begin(const struct look *l, const struct finding *f)
     arena_deinit(&mem);
 }
 
-/* How many this host may write now: if all do so at once there are hardly too many. */
+/* Returns how many new alerts this host may write, so that the limit is barely exceeded if all hosts write
+ * concurrently. */
 static uint32_t share(const struct look *l)
 {
     const struct members *members = l->c->catalog.members;
@@ -244,7 +246,7 @@ static void tell_more(const struct look *l, uint32_t more)
     arena_deinit(&mem);
 }
 
-/* ---- all of it ---- */
+/* ---- the evaluation pass ---- */
 
 static void look(struct alerts *a, struct context *c, struct turn *t)
 {

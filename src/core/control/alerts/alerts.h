@@ -18,28 +18,28 @@
 
 #define ALERTS_MAX   1000u
 #define ALERTS_STEP  (5 * KITH_SEC)
-#define ALERTS_FIRST (10 * KITH_SEC)      /* after a start, when members and figures are known */
-#define ALERTS_OVER  (24 * KITH_HOUR)     /* one that is over is shown so long, */
-#define ALERTS_SHORT (5 * KITH_MIN)       /* or so long when there are many */
-#define ALERTS_MANY  (ALERTS_MAX * 3 / 4) /* these are many */
+#define ALERTS_FIRST (10 * KITH_SEC)  /* delay after a start, until members and metrics are known */
+#define ALERTS_OVER  (24 * KITH_HOUR) /* how long a resolved alert is listed */
+#define ALERTS_SHORT (5 * KITH_MIN)   /* the same, with more than ALERTS_MANY rows */
+#define ALERTS_MANY  (ALERTS_MAX * 3 / 4)
 
-struct alerts { /* a zeroed one is valid and empty */
+struct alerts { /* zero-initialize before use */
     struct evaluator judge;
     struct facts facts;
     struct rule_set rules;
     bool rules_known;
     struct receivers receivers;
-    uint32_t more; /* told of them last */
+    uint32_t more; /* the last published count of alerts over the limit */
     kith_time next_us;
-    kith_time steady_us; /* since when this host has evaluated without a pause */
-    int64_t minority_ms; /* wall clock: since when it has seen no majority; 0: it sees one */
+    kith_time steady_us; /* start of this host's uninterrupted evaluation */
+    int64_t minority_ms; /* wall-clock time when this host lost the majority; 0 while it has one */
 };
 
 void alerts_deinit(struct alerts *a);
 
-/* A row of the table changed. */
+/* Call when a row of table alert has changed. */
 void alerts_row(struct alerts *a, struct turn *t, const struct row *row);
-/* To be called about once a second: looks at everything when it is time. Nobody is woken for that. */
+/* Call about once a second. Evaluates the rules when a pass is due, and sets no deadline of its own. */
 void alerts_look(struct alerts *a, struct context *c, struct turn *t);
 
 #endif

@@ -78,7 +78,7 @@ bool evaluator_is_sure(const struct evaluator *j, uint64_t id, kith_time now_us)
     return !taken || now_us - taken->since_us >= EVALUATOR_SURE;
 }
 
-/* One that is not known now is as it was. */
+/* An unknown value keeps the condition's previous state. */
 static bool is_true(const struct evaluator *j, const struct alert_rule *rule,
                     const struct metric_value *figure, uint64_t id)
 {
@@ -101,7 +101,7 @@ static void add(struct findings *f, const struct finding *one)
     f->items[f->count++] = *one;
 }
 
-/* Since when each is true, in place of what was known before. */
+/* Replaces the tracked conditions with `found`, keeping their start times, and sets `firing`. */
 static void remember(struct evaluator *j, struct findings *found, kith_time now_us)
 {
     struct evaluator_since *items = found->count ? mem_alloc(found->count * sizeof(*items)) : NULL;
@@ -118,7 +118,7 @@ static void remember(struct evaluator *j, struct findings *found, kith_time now_
     j->count = found->count;
 }
 
-/* Of several figures with one name, which only a mistaken application gives, the first counts. */
+/* Keeps one finding per id. Duplicates occur only if a faulty application reports a series twice. */
 static void drop_doubles(struct findings *f)
 {
     uint32_t kept = 0;

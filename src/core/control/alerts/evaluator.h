@@ -16,46 +16,48 @@
 #include "lib/base/time.h"
 #include "lib/base/ulid.h"
 
-struct evaluator_since { /* a rule is true of a series since then */
+struct evaluator_since { /* the time since which an alert has been in its current state */
     uint64_t id;
     kith_time since_us;
 };
 
 #define EVALUATOR_SURE (30 * KITH_SEC)
 
-struct evaluator {                 /* a zeroed one is valid and empty */
-    struct evaluator_since *items; /* by id */
+struct evaluator {                 /* zero-initialize before use */
+    struct evaluator_since *items; /* the conditions that are true, sorted by id */
     uint32_t count;
-    struct evaluator_since *taken; /* by id: taken over then, and not seen to be true here yet */
+    /* Adopted alerts whose condition this host has not yet seen true, sorted by id. */
+    struct evaluator_since *taken;
     uint32_t taken_n;
 };
 
-struct finding { /* true now */
-    uint64_t id; /* of the alert that it is */
+struct finding { /* a rule whose condition is true for a series */
+    uint64_t id; /* the alert's id */
     const struct alert_rule *rule;
     const struct metric_value *figure;
-    bool holds; /* for as long as the rule wants it; else it may become an alert */
+    bool holds; /* true for the rule's whole duration; otherwise the alert is pending */
 };
 
 void evaluator_deinit(struct evaluator *j);
 
-/* Before each step: all alerts that last and are judged here, by id. */
+/* Call before each step, with the sorted ids of the active alerts that this host evaluates. */
 void evaluator_take_over(struct evaluator *j, const uint64_t *lasting, uint32_t n,
                          kith_time now_us);
-/* Whether one that is not found is over. */
+/* Returns whether an alert without a finding may be resolved: it was not adopted within EVALUATOR_GRACE. */
 bool evaluator_is_sure(const struct evaluator *j, uint64_t id, kith_time now_us);
 
-/* What is true now, by id, in mem: *ret_n of them. The lists are borrowed as long as they are. `node`: whose own
- * figures these are, see evaluator_is_own(). */
+/* Returns the current findings, sorted by id, in `mem`. They point into `rules` and `metrics`. `node` is the host
+ * that the per-host metrics belong to. */
 const struct finding *evaluator_step(struct evaluator *j, const struct alert_rule *rules,
                                      uint32_t rules_n, const struct metric_value *figures,
                                      uint32_t figures_n, const struct ulid *node, kith_time now_us,
                                      struct arena *mem, uint32_t *ret_n);
 
-/* Each host has such a series, and judges its own; else it is of the whole cluster, and one host judges it for all. */
+/* Returns true if each host has this series and evaluates it itself. Other series are cluster-wide, and one host
+ * evaluates them. */
 bool evaluator_is_own(struct bytes series);
 
-/* The same wherever it is judged, so that both sides of a cut speak of one alert. */
+/* Returns an alert's id. All hosts compute the same id, so both sides of a partition raise the same alert. */
 uint64_t evaluator_id(struct bytes rule, struct bytes series, const struct ulid *node);
 
 #endif

@@ -22,7 +22,7 @@
 #include <string.h>
 
 #define ONE             1000u /* counts are in thousandths */
-#define OF_SERVICE      11u   /* figures of each service */
+#define OF_SERVICE      11u   /* maximum number of metrics */
 #define OF_DAEMON       8u
 #define OF_VOLUME       3u
 #define OF_BUS          1u
@@ -36,6 +36,7 @@
 #define SERIES_AUDIT    "kith/audit_unwritten"
 #define SERIES_INGRESS  "kith/ingress_certificate_bad"
 
+/* The zero id. Its coordinator evaluates the cluster-wide series. */
 static const struct ulid cluster;
 
 void facts_deinit(struct facts *f)
@@ -85,7 +86,7 @@ static void tell(struct gathering *g, const char *series, uint64_t value, enum f
         (struct metric_value){.series = bytes_str(series), .value = value, .unit = unit};
 }
 
-/* Slots that have no host. */
+/* Counts the wanted slots that have no host. */
 static uint32_t unplaced(const struct catalog *c, const struct service *s)
 {
     uint32_t placed = 0, wanted = service_wanted(c, s);
@@ -113,7 +114,7 @@ static void tell_service(struct gathering *g, const struct catalog *c, const str
              (uint64_t)ONE * unplaced(c, s), FIGURE_UNIT_COUNT);
 }
 
-/* Its last run did, or was lost with its host. */
+/* Returns whether the job's last run failed or was lost with its host. */
 static bool has_failed(const struct catalog *c, const struct service *s)
 {
     const struct instance *i;
@@ -155,7 +156,7 @@ static void tell_trial(struct gathering *g, const struct catalog *c, const struc
              ONE, FIGURE_UNIT_COUNT);
 }
 
-/* Of its names, the worst. */
+/* Reports the worst certificate among the service's names. */
 static void tell_certificates(struct gathering *g, const struct catalog *c, const struct turn *t,
                               const struct service *s)
 {
@@ -169,7 +170,7 @@ static void tell_certificates(struct gathering *g, const struct catalog *c, cons
          (uint64_t)age.used_permille * (ONE / 10), FIGURE_UNIT_PERCENT);
 }
 
-/* Of its slots, the worst. */
+/* Reports the worst among the service's slots. */
 static void tell_backups(struct gathering *g, const struct catalog *c, const struct turn *t,
                          const struct service *s)
 {
@@ -213,7 +214,7 @@ static void tell_volumes(struct gathering *g, const struct catalog *c, const str
         const struct volume_risk *risk = &risks[k];
         char *name = arena_str(g->mem, risk->volume->name), *slash = strchr(name, '/');
 
-        if (slash) /* it separates the parts of a series */
+        if (slash) /* a slash would separate the parts of the series name */
             *slash = ':';
         const char *prefix = arena_printf(g->mem, "volume/%.*s/", VOLUME_NAME_LONGEST, name);
 
@@ -229,7 +230,7 @@ static void tell_volumes(struct gathering *g, const struct catalog *c, const str
     }
 }
 
-/* Also of stopped services, whose data are as readable. */
+/* Includes stopped services, whose data is just as exposed. */
 static void tell_shared_users(struct gathering *g, const struct context *c)
 {
     struct teams teams = shared_user_teams(&c->catalog, &c->rolebook, g->mem);
@@ -256,7 +257,7 @@ static void tell_growth(struct gathering *g, const struct catalog *c, const stru
         tell(g, "service/" BUS_SERVICE "/growing", ONE, FIGURE_UNIT_COUNT);
 }
 
-/* What healing has tried in vain, of services and hosts. */
+/* Reports the services and hosts for which auto-remediation has failed. */
 static void tell_unmended(struct gathering *g, const struct catalog *c, const struct state *state)
 {
     uint32_t n;
@@ -302,7 +303,7 @@ static void tell_breaks(struct gathering *g, const struct context *c, const stru
     }
 }
 
-/* For how long the two clusters of a realm have not had the same. */
+/* Reports how long each realm's two clusters have been out of sync. */
 static void tell_realms(struct gathering *g, const struct context *c, const struct turn *t)
 {
     struct row row = {0};
@@ -341,7 +342,7 @@ bool facts_is_minority(const struct catalog *c)
     return c->voters.n && !quorum_lives(quorum_of(c));
 }
 
-/* One host of each side of a partition reports it. */
+/* True on only one host of each minority side of a partition. */
 static bool lacks_majority(const struct catalog *c)
 {
     return place_coordinates(c, &cluster) && facts_is_minority(c);
@@ -390,7 +391,7 @@ const struct metric_value *facts_now(const struct facts *f, const struct context
     return g.figures;
 }
 
-/* Of service/NAME/...: the service. NULL: it is about something else, or there is none any more. */
+/* Returns the service of a series service/NAME/..., or NULL for another series or a removed service. */
 static const struct service *service_of(const struct catalog *c, struct bytes series)
 {
     const struct bytes prefix = bytes_str("service/");

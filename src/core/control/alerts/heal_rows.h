@@ -15,20 +15,20 @@
 #include "core/state/turn.h"
 #include "core/wire/gen/heal.h"
 
-#define HEAL_KEPT_MS     (7 * 24 * 3600000ll) /* what was is shown so long */
+#define HEAL_KEPT_MS     (7 * 24 * 3600000ll) /* how long a row is retained */
 #define HEAL_PREFIX      "heal/"
 #define HEAL_PREFIX_REST RESTING_PREFIX
 
 struct heal {
     uint64_t id;
-    struct heal_row row; /* in the arena it was read into */
+    struct heal_row row; /* points into the arena given to heal_rows() */
 };
 
-/* All of them in order of id, in mem. */
+/* Returns all remediation rows, sorted by id, in `mem`. */
 struct heal *heal_rows(const struct state *state, struct arena *mem, uint32_t *ret_n);
 struct heal *heal_rows_find(struct heal *rows, uint32_t n, uint64_t id);
-uint64_t heal_id(
-    struct bytes subject); /* of SERVICE/SLOT, or a host; what is about an alert has that one's */
+/* `subject` is SERVICE/SLOT or a host. A remediation for an alert uses the alert's id instead. */
+uint64_t heal_id(struct bytes subject);
 void heal_row_write(struct turn *t, const struct heal *one);
 
 #endif

@@ -10,7 +10,7 @@
 
 #define TEXT_MAX DONE_WARNING_MAX
 
-/* Names of one kind, or of several. */
+/* A list of known names. */
 struct names {
     const char **items;
     uint32_t count, room;
@@ -63,7 +63,7 @@ static void add_rules(struct names *n, const struct rule_set *set)
         add(n, set->rules[i].name);
 }
 
-/* Whether one is meant by this part, which may be a *. */
+/* Returns whether `part` matches any name. A * always matches. */
 static bool has(const struct names *n, struct bytes part)
 {
     for (uint32_t i = 0; i < n->count; i++) {
@@ -131,7 +131,7 @@ struct bytes misnamed_silence(const struct context *c, const struct state *state
 
     if (has(&subjects, first) ||
         (has(&rules, first) && (!rest.len || has(&subjects, first_part(rest)))))
-        ; /* all is there */
+        ; /* all names exist */
     else if (has(&rules, first))
         complain(&out, &subjects, "service or host", first_part(rest));
     else if (rest.len && has(&subjects, first_part(rest)))
@@ -146,7 +146,7 @@ struct bytes misnamed_silence(const struct context *c, const struct state *state
 
 /* ---- rules ---- */
 
-/* What a rule of this name would switch off, or replace, without a file. */
+/* Returns whether the rule turns off a default rule that does not exist. */
 static bool switches_nothing(const struct alert_rule *rule, const struct names *defaults)
 {
     return rule->off && !rule->series.len && !has(defaults, rule->name);
@@ -191,7 +191,7 @@ struct bytes misnamed_rules(const struct context *c, const struct alert_rules *p
     return ret;
 }
 
-/* ---- work flows ---- */
+/* ---- remediation workflows ---- */
 
 struct bytes misnamed_flows(const struct state *state, const struct heal_flows *put,
                             const struct heal_flow *ready, uint32_t ready_n, struct arena *mem)

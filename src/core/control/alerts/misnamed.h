@@ -12,12 +12,14 @@
 struct context;
 struct state;
 
-/* "there is no service wbe: did you mean web?" in mem; empty: all that is named is there. */
+/* These return a warning in `mem`, such as "there is no service wbe: did you mean web?". It is empty if all names
+ * exist. */
 struct bytes misnamed_silence(const struct context *c, const struct state *state, struct bytes what,
                               struct arena *mem);
 struct bytes misnamed_rules(const struct context *c, const struct alert_rules *put,
                             struct arena *mem);
-/* Of work flows: one to be off that is none of `ready`, and alerts that no rule makes. */
+/* For remediation workflows: warns about a disabled workflow that is not in `builtin`, and about unknown alert
+ * rules. */
 struct bytes misnamed_flows(const struct state *state, const struct heal_flows *put,
                             const struct heal_flow *ready, uint32_t ready_n, struct arena *mem);
 

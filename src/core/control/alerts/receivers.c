@@ -34,7 +34,7 @@ void receivers_deinit(struct receivers *n)
         reset(&n->items[i]);
 }
 
-/* ---- whose turn it is ---- */
+/* ---- choosing the sender ---- */
 
 static struct bytes turn_key(struct bytes receiver, struct arena *mem)
 {
@@ -83,7 +83,7 @@ static bool is_my_turn(const struct context *c, const struct turn *t, struct byt
     return alive && row->turn % alive == before && !is_backing_off(t, row, alive);
 }
 
-/* ---- what is new to a receiver ---- */
+/* ---- pending notifications ---- */
 
 static const struct alert_told *told_to(const struct alert_told_row *row, struct bytes receiver)
 {
@@ -96,8 +96,8 @@ static const struct alert_told *told_to(const struct alert_told_row *row, struct
 
 enum due {
     DUE_NOTHING,
-    DUE_NEWS,   /* it is sent, and recorded as sent */
-    DUE_REPEAT, /* Alertmanager has it, and needs it again from time to time */
+    DUE_NEWS,   /* send the alert, and record the delivery */
+    DUE_REPEAT, /* Alertmanager has the alert, and needs it repeated periodically */
 };
 
 /* An acknowledged alert is not announced. A resolution goes to the receivers that got the alert. */
@@ -116,7 +116,7 @@ static enum due due_to(const struct turn *t, const struct alert_receiver *to,
         return info->over_ms || info->silenced_ms || info->acked_by.len ? DUE_NOTHING : DUE_NEWS;
     if (!to->alertmanager.len)
         return info->over_ms && !info->silenced_ms ? DUE_NEWS : DUE_NOTHING;
-    /* Without its record, an acknowledged alert would no longer be repeated. */
+    /* Renew the record before it expires, or an acknowledged alert would no longer be repeated. */
     int64_t left_ms = state_get(t->state, TABLE_ID_ALERT, key)->expires_ms - t->wall_us / KITH_MS;
 
     return info->over_ms || left_ms < ALERT_KEEP / KITH_MS / 2 ? DUE_NEWS : DUE_REPEAT;
@@ -171,7 +171,7 @@ static bool was_seen(const struct told_list *seen, const struct told_item *item)
     return found && found->over == item->over;
 }
 
-/* ---- records of deliveries ---- */
+/* ---- delivery records ---- */
 
 static bool is_receiver(const struct rule_set *rules, struct bytes name)
 {
@@ -223,7 +223,7 @@ static void restore_records(struct receiver *r, const struct rule_set *rules, st
     }
 }
 
-/* ---- telling ---- */
+/* ---- sending ---- */
 
 static bool is_about_a_host_itself(const struct alert_info *info)
 {
@@ -239,7 +239,7 @@ static bool has_alert_of_a_host_itself(const struct unheard *news)
     return i < news->list.count;
 }
 
-/* Whether this new alert or resolution waits for a later pass. */
+/* Returns whether this new alert or resolution must wait for a later pass. */
 static bool waits(const struct receivers *n, const struct receiver *r, const struct unheard *news,
                   uint32_t index, kith_time now_us)
 {
@@ -297,7 +297,7 @@ static void step(struct receivers *n, const struct rule_set *rules, uint32_t ind
     struct unheard news = {0};
     struct alert_turn_row row = turn_of(t, to->name, &news.mem);
 
-    if (!bytes_equal(r->name, to->name)) { /* the list of receivers is another */
+    if (!bytes_equal(r->name, to->name)) { /* the list of receivers has changed */
         reset(r);
         r->name = bytes_of(mem_copy(to->name.data, to->name.len), to->name.len);
     }
@@ -336,7 +336,7 @@ void receivers_step(struct receivers *n, const struct rule_set *rules, struct co
         step(n, rules, i, c, t);
 }
 
-/* ---- the answer ---- */
+/* ---- delivery results ---- */
 
 static void take_turn(struct turn *t, struct bytes receiver, struct bytes why)
 {

@@ -35,9 +35,9 @@
 #define RECEIVERS_RESEND       (30 * KITH_SEC)
 #define RECEIVERS_SETTLE       (15 * KITH_SEC)
 #define RECEIVERS_SETTLE_APART (1 * KITH_MIN)
-#define RECEIVERS_RECHECK                                                                          \
-    (1 * KITH_MIN) /* a pass for each receiver, since one write wins in each */
-#define RECEIVERS_TIMEOUT (2 * KITH_MIN) /* for the shell's answer */
+/* Allows one pass per receiver, since only one concurrent write wins in each pass. */
+#define RECEIVERS_RECHECK (1 * KITH_MIN)
+#define RECEIVERS_TIMEOUT (2 * KITH_MIN) /* for the daemon's EVENT_NOTIFIED */
 
 struct context;
 struct rule_set;
@@ -48,28 +48,28 @@ struct told_item {
 };
 
 struct told_list {
-    struct told_item *items; /* by id */
+    struct told_item *items; /* sorted by id */
     uint32_t count;
 };
 
 struct receiver {
-    struct told_list seen;     /* to be told, at the last look */
-    struct told_list sent;     /* on the way, while number is not 0 */
+    struct told_list seen;     /* notifications that were due in the previous pass */
+    struct told_list sent;     /* in flight while `number` is not 0 */
     struct told_list recorded; /* delivered by this host, and checked until recheck_us */
     kith_time recheck_us;
-    struct bytes name; /* whom to, in memory of its own */
+    struct bytes name; /* owned */
     uint64_t number;
     kith_time until_us;
     bool held_back;      /* `sent` has only the alerts about this host */
     kith_time resend_us; /* Alertmanager: when this host repeats the firing alerts */
 };
 
-struct receivers { /* a zeroed one is valid and empty */
+struct receivers { /* zero-initialize before use */
     struct receiver items[RECEIVERS_MAX];
     uint64_t last;
-    size_t dead;           /* hosts, at the last pass */
+    size_t dead;           /* number of dead hosts in the previous pass */
     kith_time returned_us; /* when the return of a host last delayed the alerts; 0: never */
-    kith_time settled_us;  /* no new alert is sent before */
+    kith_time settled_us;  /* no new alert is sent before this time */
 };
 
 void receivers_deinit(struct receivers *n);

@@ -7,7 +7,7 @@
     {                                                                                              \
         (const uint8_t *)(text), sizeof(text) - 1                                                  \
     }
-#define WHOLE  1000ull /* of a count, a percentage or a millisecond */
+#define WHOLE  1000ull /* counts, percentages and milliseconds are in thousandths */
 #define DAY_MS (24ull * 3600 * 1000)
 #define MIN_MS (60u * 1000)
 
@@ -243,7 +243,7 @@ const struct alert_rule *rules_defaults(uint32_t *ret_n)
     return defaults;
 }
 
-/* What stands behind the last slash. */
+/* Returns the offset after the last slash. */
 static size_t last_part(struct bytes series)
 {
     size_t at = series.len;

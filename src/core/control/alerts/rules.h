@@ -9,23 +9,23 @@
 
 #define ALERT_KEY_RULES "rules"
 
-struct rule_set { /* a zeroed one has nothing; free it by rules_deinit() */
+struct rule_set { /* all zeros is empty; free with rules_deinit() */
     struct arena mem;
     const struct alert_rule *rules;
-    uint32_t rules_n, put_n; /* so many of them were put: the first ones */
+    uint32_t rules_n, put_n; /* all rules; the leading ones, which users applied */
     bool no_defaults;
     const struct alert_receiver *receivers;
     uint32_t receivers_n;
 };
 
-/* Those that are there without a file. */
+/* Returns the built-in rules. */
 const struct alert_rule *rules_defaults(uint32_t *ret_n);
 
-/* Series of which a rule wants to know whether they are odd, as patterns; in mem. */
+/* Returns the patterns of the series for which a rule needs anomaly detection, in `mem`. */
 const struct bytes *rules_anomaly_series(const struct rule_set *r, struct arena *mem,
                                          uint32_t *ret_n);
 
-/* Anew, out of the row. */
+/* Replaces *r with the applied rules from the state and the remaining built-in rules. */
 void rules_load(struct rule_set *r, const struct state *state);
 void rules_deinit(struct rule_set *r);
 

@@ -13,7 +13,7 @@ struct teams {
     uint32_t roles_n;
 };
 
-/* In mem. None while some hosts cannot give a service a user id of its own. */
+/* Returns the teams, in `mem`. There are none while some hosts are too old to give a service its own user id. */
 struct teams shared_user_teams(const struct catalog *c, const struct rolebook *book,
                                struct arena *mem);
 bool shared_user_is_exposed(const struct teams *teams, const struct catalog *c,

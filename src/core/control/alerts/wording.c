@@ -34,7 +34,7 @@ struct bytes wording_subject(struct bytes series, struct bytes host, struct aren
     return wire_text_make(mem, of, ALERT_ROW_SUBJECT_MAX);
 }
 
-/* With one decimal, when there is one. */
+/* Prints one decimal place, unless it is 0. */
 static void put_tenths(struct buf *out, uint64_t thousandths, const char *unit)
 {
     uint64_t tenths = thousandths / 100;
@@ -89,7 +89,7 @@ void wording_value(struct buf *out, uint64_t value, enum figure_unit unit)
     }
 }
 
-/* With the subject where it is named. */
+/* Appends `text`, replacing each {subject}. */
 static void put_text(struct buf *out, struct bytes text, struct bytes subject)
 {
     const struct bytes mark = bytes_str(SUBJECT);

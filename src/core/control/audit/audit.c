@@ -5,8 +5,8 @@
 
 #include <stdlib.h>
 
-#define LOCAL_LINE  "audit/line/" /* and its number */
-#define LOCAL_FILED "audit/filed" /* the last line that is in the files */
+#define LOCAL_LINE  "audit/line/" /* followed by the line number */
+#define LOCAL_FILED "audit/filed" /* the last line that was flushed to the files */
 
 struct audit *audit_new(const struct members *members)
 {
@@ -50,7 +50,7 @@ void audit_write(struct audit *a, struct turn *t, struct audit_entry entry)
     put_line(t, a->chain.number, bytes_of(a->unfiled.data + before, a->unfiled.len - before));
 }
 
-/* What the daemon itself has done. */
+/* Writes a line for an action of the daemon itself. */
 static void write_own(struct audit *a, struct turn *t, const char *verb, struct audit_entry entry)
 {
     entry.verb = bytes_str(verb);
@@ -86,7 +86,7 @@ struct unit {
     const char *name;
 };
 
-/* In the first of the units that it is a whole number of; the last one is worth 1. */
+/* Prints the amount in the first unit that divides it evenly. The last unit must have a factor of 1. */
 static void print_amount(struct buf *out, const char *what, uint64_t amount,
                          const struct unit *unit)
 {
@@ -123,8 +123,8 @@ static void write_settings(struct audit *a, struct turn *t, const struct audit_s
     buf_deinit(&detail);
 }
 
-/* Every host's log says when it began, ended or got other settings, and by whose word: where that was asked for,
- * the request's line. */
+/* Every host logs each change of the settings and its author. On the host that took the request, the request's own
+ * line does that. */
 static void take_settings(struct audit *a, struct turn *t, const struct row *row)
 {
     struct audit_settings now = audit_settings_now(t->state);
@@ -140,7 +140,7 @@ static void take_settings(struct audit *a, struct turn *t, const struct row *row
 
 /* ---- breaks ---- */
 
-/* The line is followed by a head, with which the others hear of it. */
+/* Other hosts learn of the break from the head that follows this line. */
 static void tell_break(struct audit *a, struct turn *t, const struct ulid *node, uint64_t line,
                        const char *what)
 {
@@ -162,7 +162,7 @@ static void tell_break(struct audit *a, struct turn *t, const struct ulid *node,
     arena_deinit(&mem);
 }
 
-/* Its own row comes back to a host whose data folder was put back from a copy. */
+/* Processes a head row. A host whose data directory was restored from a copy receives its own, newer row. */
 static void take_head(struct audit *a, struct turn *t, const struct row *row)
 {
     int64_t from_ms = t->wall_us / KITH_MS - (int64_t)a->settings.age_ms;
@@ -203,8 +203,8 @@ static int by_number(const void *a, const void *b)
     return (x->number > y->number) - (x->number < y->number);
 }
 
-/* The log goes on behind the newest line of the registry. Only when that has none, since it was lost, are the files
- * believed: else whoever can add a line to them would get it signed. */
+/* The log continues after the newest line in the state. The files are trusted only if the state has no line, because
+ * it was lost. Otherwise anyone who can append to the files could get a line signed. */
 static void load_lines(struct audit *a, const struct event_start *start)
 {
     struct audit_line *lines = mem_alloc((start->locals_n + 1) * sizeof(*lines)), last;
@@ -293,7 +293,7 @@ static void ask_files(struct turn *t, const struct effect_audit *e)
                             .kind = EFFECT_AUDIT, .wait = state_unstored(t->state), .audit = *e});
 }
 
-/* While the log is off, what there is of it stays. */
+/* While auditing is off, no retention limit applies, so the existing files are kept. */
 static void file(struct audit *a, struct turn *t, uint64_t request, struct bytes question)
 {
     struct buf head = {0};
@@ -315,7 +315,7 @@ void audit_read(struct audit *a, struct turn *t, uint64_t request, struct bytes 
 {
     if (a->unfiled.len && !a->failing)
         file(a, t, request, question);
-    else /* those that are being filed come first */
+    else /* flushes in flight complete before the read */
         effects_add(t->out, &(struct effect){.kind = EFFECT_AUDIT,
                                              .audit = {.request = request, .question = question}});
 }
@@ -363,7 +363,7 @@ void audit_filed(struct audit *a, struct turn *t, const struct event_audited *e)
     write_own(a, t, AUDIT_VERB_ROTATE, (struct audit_entry){.kept_from = a->kept_from});
 }
 
-/* ---- what is due ---- */
+/* ---- timers ---- */
 
 static kith_time filing_due(const struct audit *a)
 {
@@ -372,7 +372,7 @@ static kith_time filing_due(const struct audit *a)
     if (a->filings || (!a->unfiled.len && !(a->settings.on && a->chain.number)))
         return KITH_NEVER;
     if (!a->unfiled.len)
-        return a->filed_us + look_us; /* files grow old by themselves */
+        return a->filed_us + look_us; /* files must expire even without new lines */
     return a->unfiled.len >= AUDIT_BATCH_BYTES && !a->failing ? 0 : a->filed_us + AUDIT_FILING;
 }
 
@@ -431,7 +431,7 @@ bool audit_settle(struct audit *a, struct turn *t)
     return signs;
 }
 
-/* The files come first: new lines would have them wait for the disk, and the daemon does not. */
+/* Flush first. After new lines the flush would have to wait for the disk, and the daemon exits without waiting. */
 void audit_stop(struct audit *a, struct turn *t)
 {
     if (a->unfiled.len)

@@ -13,24 +13,25 @@
 #define AUDIT_REFUSALS_QUIET      KITH_MIN
 #define AUDIT_REFUSALS_PER_SECOND 10u
 #define AUDIT_REFUSALS_BURST      1000u
-#define AUDIT_REFUSALS_TOKENS     16u /* that have ended, and get a line in one minute */
+#define AUDIT_REFUSALS_TOKENS     16u /* expired or revoked tokens that get a line per minute */
 
-struct audit_refusals { /* a zeroed one is valid */
+struct audit_refusals { /* zero-initialize before use */
     struct token_bucket pace;
-    kith_time unknown_us; /* until when tokens that nobody knows get no line */
+    kith_time unknown_us; /* unknown tokens get no line before this time */
     struct {
-        uint64_t hash; /* of its accessor */
+        uint64_t hash; /* of the token's accessor */
         kith_time until_us;
     } ended[AUDIT_REFUSALS_TOKENS];
     uint64_t omitted;
-    bool unknown;      /* some of these had such a token */
-    kith_time tell_us; /* when they are told of */
+    bool unknown;      /* some omitted refusals had an unknown token */
+    kith_time tell_us; /* when to log the omitted count */
 };
 
-/* Whether this one gets a line; if not it is counted. */
+/* Return whether a refusal gets its own line. If not, it is counted as omitted. `accessor` is empty for an unknown
+ * token. */
 bool audit_refusals_admit(struct audit_refusals *r, kith_time now_us, bool known);
 bool audit_refusals_admit_token(struct audit_refusals *r, kith_time now_us, struct bytes accessor);
-/* So many have got none elsewhere. */
+/* Counts refusals that the caller has already omitted. */
 void audit_refusals_omit(struct audit_refusals *r, kith_time now_us, uint64_t count);
 
 kith_time audit_refusals_deadline(const struct audit_refusals *r);

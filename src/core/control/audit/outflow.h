@@ -13,18 +13,18 @@
 #define OUTFLOW_MAX   1024u
 
 struct outflow_item {
-    struct bytes cluster, place; /* where to */
+    struct bytes cluster, place; /* the destination cluster and its location */
     const char *kind;            /* service, key, topic, stream, queue or role */
     struct bytes name;
-    struct bytes rule; /* that lets it go, or keeps it */
+    struct bytes rule; /* the rule that allowed or withheld the transfer */
     bool held;
-    uint32_t count; /* messages; 0: one */
+    uint32_t count; /* number of messages; 0 means 1 */
     uint64_t bytes;
 };
 
 TREE_HEAD(outflow_sums, outflow_sum);
 
-struct outflow { /* a zeroed one is valid and empty */
+struct outflow { /* zero-initialize before use */
     struct outflow_sums sums;
     uint32_t count;
     kith_time due_us;
@@ -35,7 +35,7 @@ void outflow_deinit(struct outflow *o);
 
 void outflow_add(struct outflow *o, kith_time now_us, const struct outflow_item *item);
 kith_time outflow_deadline(const struct outflow *o);
-/* Takes one sum out, as a line, which is borrowed until the next call. False: there is none any more. */
+/* Removes one aggregate and returns it as an audit entry, valid until the next call. Returns false if none is left. */
 bool outflow_take(struct outflow *o, struct audit_entry *ret);
 
 #endif

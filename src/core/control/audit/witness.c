@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-#define LOCAL "audit/heads/" /* and the node */
+#define LOCAL "audit/heads/" /* followed by the node id */
 
 struct witnessed {
     struct ulid node;
@@ -76,7 +76,8 @@ void witness_start(struct witness *w, const struct event_start *start)
     arena_deinit(&mem);
 }
 
-/* The one without which the gap is smallest for its age; never the first, the last or a proof. */
+/* Returns the head whose removal leaves the smallest gap relative to its age. Never the first, the last or a
+ * contradicted head. */
 static uint32_t least_missed(const struct audit_head_seen *heads, uint32_t n)
 {
     int64_t least = INT64_MAX;
@@ -113,7 +114,8 @@ static void keep(struct witnessed *one, struct turn *t, struct audit_head_seen *
 
 enum sequel { SEQUEL_GOES_ON, SEQUEL_REPEATS, SEQUEL_CONTRADICTS };
 
-/* A host whose registry was restored from a backup writes an old row again, though its log is whole. */
+/* An earlier head that is not newer is only a repeat: a host whose cluster state was restored from a backup
+ * publishes an old row again, although its log is intact. */
 static enum sequel sequel_of(const struct audit_head *last, const struct ulid *last_boot,
                              const struct audit_head *next, const struct audit_head_row *row)
 {
@@ -187,7 +189,7 @@ void witness_forget(struct witness *w, struct turn *t, int64_t before_ms)
 
 /* ---- recent breaks ---- */
 
-/* The finder's clock may be ahead. */
+/* The clock of the host that found the break may be ahead. */
 bool breaks_is_recent(const struct audit_break *one, kith_time wall_us)
 {
     kith_time age_us = wall_us - one->at_ms * KITH_MS;

@@ -17,9 +17,9 @@
 #include "lib/base/time.h"
 
 #define WITNESS_HEADS  24u
-#define WITNESS_PROOFS 8u /* of these; the earliest ones stay */
+#define WITNESS_PROOFS 8u /* maximum number of contradicted heads per log; the earliest are kept */
 
-struct witness { /* a zeroed one is valid and empty */
+struct witness { /* zero-initialize before use */
     struct witnessed *items;
     size_t count;
 };
@@ -27,14 +27,15 @@ struct witness { /* a zeroed one is valid and empty */
 void witness_deinit(struct witness *w);
 void witness_start(struct witness *w, const struct event_start *start);
 
-/* Another host's row of table audit_head, which says `head`. Proofs that came before `from_ms` have served their time.
- * Returns the line of the head that has become a proof now; 0: none has. */
+/* Records another host's row of table audit_head; `head` is its parsed note. Contradicted heads received before
+ * `from_ms` lose their protection. Returns the line number of the head that is newly marked as contradicted, or 0. */
 uint64_t witness_take(struct witness *w, struct turn *t, const struct audit_head_row *row,
                       const struct audit_head *head, int64_t from_ms);
-/* Those of one log that came at or after `from_ms`, the oldest first; in mem until the next change. */
+/* Returns one log's heads received at or after `from_ms`, oldest first. The list is in `mem`, and the notes are
+ * valid until `w` changes. */
 struct audit_heads witness_heads(const struct witness *w, const struct ulid *node, int64_t from_ms,
                                  struct arena *mem);
-/* Logs of which nothing has come since then. */
+/* Drops the logs whose last head arrived before `before_ms`. */
 void witness_forget(struct witness *w, struct turn *t, int64_t before_ms);
 
 /* ---- recent breaks ---- */
@@ -45,15 +46,16 @@ void witness_forget(struct witness *w, struct turn *t, int64_t before_ms);
  * alerts.
  */
 
-#define BREAKS_KEPT (24 * KITH_HOUR) /* the alert lasts so long; the proof stays for longer */
+/* Duration of the alert; the contradicted head has its own retention. */
+#define BREAKS_KEPT (24 * KITH_HOUR)
 
-struct breaks { /* a zeroed one is valid and empty */
+struct breaks { /* zero-initialize before use */
     struct audit_break items[AUDIT_HEAD_ROW_BREAKS_MAX_ITEMS];
     uint32_t count;
 };
 
 bool breaks_is_recent(const struct audit_break *one, kith_time wall_us);
-/* Adds those that are recent as far as there is room, one for each host, and drops those that are so no longer. */
+/* Drops expired breaks, then adds the recent ones of `added`, one per host, as capacity allows. */
 void breaks_add(struct breaks *b, const struct audit_break *more, uint32_t n, kith_time wall_us);
 
 #endif

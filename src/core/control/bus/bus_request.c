@@ -41,7 +41,7 @@ static const struct bound_port *port_named(const struct instance_row *says, cons
     return NULL;
 }
 
-/* Where healthy servers listen at this port; `before` stands before each address. */
+/* Lists the addresses of the serving instances for the named port, each preceded by `scheme`. */
 static uint32_t list_servers(const struct context *c, const struct service *s, const char *port,
                              const char *before, struct bytes *ret, struct arena *mem)
 {
@@ -66,7 +66,7 @@ static uint32_t list_servers(const struct context *c, const struct service *s, c
     return n;
 }
 
-/* Whether it has a key at all. */
+/* Returns whether the service uses the bus, and so has a key. */
 static bool is_user(const struct context *c, struct bytes service)
 {
     const struct service *s = catalog_find(&c->catalog, service);

@@ -4,7 +4,7 @@
 #include "core/control/common/context.h"
 
 void bus_answer(const struct context *c, struct turn *t, const struct incoming *in);
-/* Its answer, with the key of this user; of none if that is empty. */
+/* Sends the `bus` response with the credentials of `user`, or without credentials if `user` is empty. */
 void bus_tell(const struct context *c, struct turn *t, const struct incoming *in, struct bytes user,
               struct bytes edition);
 

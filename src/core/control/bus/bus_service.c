@@ -7,11 +7,12 @@
 
 #define SIGNAL_HUP 1
 
-/* A server that found its disk full keeps no messages until it starts again. Long enough to read a full store. */
+/* An unhealthy server is restarted after this time, because after a full disk it stores no messages until it
+ * restarts. Long enough to load a full store. */
 #define UNHEALTHY_MS 120000
 
-/* One server's messages and a group's lie apart: a server of a group that brought older ones with it would show them
- * until another one leads. */
+/* Single and clustered servers use separate store directories. A clustered server with older single-server messages
+ * would serve them until another server became the leader. */
 #define ALONE    "alone"
 #define TOGETHER "together"
 
@@ -41,7 +42,7 @@
     "\"nats-route://${slot.2.route}\"]\n"                                                          \
     "}\n"
 
-/* What is closed until a host asks for it. */
+/* An optional listener, included only if a host requests it. */
 #define DOOR(name)                                                                                 \
     name                                                                                           \
         " {\n"                                                                                     \
@@ -89,7 +90,7 @@ static const struct pair require[] = {{.key = TEXT(BUS_TAG), .value = TEXT("on")
 static const struct bytes meter_sees[] = {TEXT("DEAD")};
 static const uint32_t backoff_ms[] = {1000, 2000, 5000};
 
-/* The files by which users are known are read again while it runs. */
+/* The other files. The server reloads accounts.conf on SIGHUP. */
 #define REST                                                                                       \
     {.path = TEXT("accounts.conf"),                                                                \
      .text = TEXT("${messages.accounts}"),                                                         \
@@ -106,7 +107,7 @@ static const uint32_t backoff_ms[] = {1000, 2000, 5000};
 #define HEALTH_PAGE  "/healthz?js-enabled-only=true"
 #define MONITOR      "include \"" BUS_MONITOR_FILE "\"\n"
 
-/* The last one is left out with BUS_OPEN_MONITOR. */
+/* The last file is omitted with BUS_OPEN_MONITOR. */
 #define FILES_N 7
 #define FILES(conf)                                                                                \
     {                                                                                              \
@@ -196,7 +197,8 @@ const struct check_spec *bus_service_keep_grown(void)
     return &keeps_alone;
 }
 
-/* It is root only until it has connected to the daemon's socket. Two at a time would deliver twice. */
+/* The process is root only until it has connected to the daemon's socket. Two concurrent instances would deliver
+ * messages twice. */
 void bus_service_fill_bridge(struct service_spec *ret)
 {
     static const struct bytes words[] = {TEXT("kith-bus"), TEXT("messages"), TEXT("bridge")};

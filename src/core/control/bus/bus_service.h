@@ -9,32 +9,35 @@
  */
 #include "core/wire/gen/service.h"
 
-#define BUS_SERVERS 3u         /* or one: two would both have to be up */
-#define BUS_TAG     "messages" /* of hosts that may carry it, with the value "on" */
+#define BUS_SERVERS 3u         /* or one; with two, both would have to be up */
+#define BUS_TAG     "messages" /* hosts with this tag set to "on" may run a server */
 
-#define BUS_ADVISORIES "KITH-ADVISORIES" /* the stream of what servers say of dead letters */
+#define BUS_ADVISORIES "KITH-ADVISORIES" /* the stream of the servers' dead-letter advisories */
 
-/* Ways in besides NATS's own, which are open only where hosts ask for them, by the tag BUS_LISTENERS_TAG. */
+/* Listeners for other protocols than NATS. They are opened only if a host requests them with the tag
+ * BUS_LISTENERS_TAG. */
 #define BUS_LISTENER_MQTT      1u
 #define BUS_LISTENER_WEBSOCKET 2u
-#define BUS_LISTENERS          3u               /* all of them */
-#define BUS_LISTENERS_TAG      "messages-doors" /* mqtt, websocket, or both with a comma between */
+#define BUS_LISTENERS          3u               /* mask of all listeners */
+#define BUS_LISTENERS_TAG      "messages-doors" /* comma-separated: mqtt, websocket */
 
-/* NATS's monitor has no authentication, so its pages are below a secret path, which is in this file of each server.
- * Hosts below BUS_MONITOR_LEVEL cannot check such a server: with them, BUS_OPEN_MONITOR is added to the doors. */
+/* The NATS monitor has no authentication, so its pages are below a secret path, which is in each server's
+ * BUS_MONITOR_FILE. Hosts below BUS_MONITOR_LEVEL cannot check such a server, so while there are any,
+ * BUS_OPEN_MONITOR is added to the variant. */
 #define BUS_MONITOR_LEVEL 4 /* feature level */
 #define BUS_MONITOR_FILE  "monitor.conf"
 #define BUS_OPEN_MONITOR  4u
 #define BUS_VARIANTS      (BUS_LISTENERS | BUS_OPEN_MONITOR)
 
-unsigned bus_listener_named(struct bytes name); /* 0: there is none of this name */
-unsigned bus_listeners_read(struct bytes tag);  /* what it does not know is passed over */
+unsigned bus_listener_named(struct bytes name); /* 0 for an unknown name */
+unsigned bus_listeners_read(struct bytes tag);  /* ignores unknown names */
 
-/* Points to what is static. */
+/* `variant` is a mask within BUS_VARIANTS. *ret points to static data. */
 void bus_service_fill(struct service_spec *ret, uint32_t servers, unsigned doors);
-/* The liveness check of three servers that have their stores where a single one has it (bus_store.h). */
+/* Returns the liveness check for a bus that grew from one server to three, whose stores are still in the
+ * single-server directory (bus_store.h). */
 const struct check_spec *bus_service_keep_grown(void);
-/* The service BUS_BRIDGE, which moves messages to and from other clusters. Likewise. */
+/* The service BUS_BRIDGE, which moves messages to and from other clusters. *ret points to static data. */
 void bus_service_fill_bridge(struct service_spec *ret);
 
 #endif

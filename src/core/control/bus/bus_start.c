@@ -15,7 +15,8 @@ static bool carries(const struct member *host)
     return host && bytes_equal_str(tags_value(host, bytes_str(BUS_TAG)), "on");
 }
 
-/* How many hosts may carry it, if this one is the first of them; else, and as long as some do not know it, 0. */
+/* Returns the number of live eligible hosts. Returns 0 if this host is not the first of them, or if some member does
+ * not support the bus. */
 static uint32_t count_hosts(const struct context *c)
 {
     const struct members *all = c->catalog.members;
@@ -32,7 +33,7 @@ static uint32_t count_hosts(const struct context *c)
     return n;
 }
 
-/* What any of them asks for, also while it is down: nothing is to close with it. */
+/* Includes the listeners that dead hosts request, so that a host failure closes none. */
 static unsigned find_doors(const struct context *c)
 {
     const struct members *all = c->catalog.members;
@@ -45,7 +46,7 @@ static unsigned find_doors(const struct context *c)
     return ret;
 }
 
-/* The servers run as Kith has them run, but with other ways in. */
+/* Returns whether the servers run Kith's unmodified specification, but in a different variant. */
 static bool has_other_doors(const struct service_spec *is, unsigned doors)
 {
     for (unsigned other = 0; is && other <= BUS_VARIANTS; other++) {
@@ -101,7 +102,7 @@ void bus_start_look(struct bus_start *b, struct control *c, struct turn *t)
 
     if (s && !has_other_doors(is, doors))
         return;
-    b->since_us = t->now_us; /* whatever comes of it */
+    b->since_us = t->now_us; /* wait again, even if the apply fails */
     struct service_spec spec;
 
     bus_service_fill(&spec, is ? is->count : hosts >= BUS_SERVERS ? BUS_SERVERS : 1, doors);

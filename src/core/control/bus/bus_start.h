@@ -15,14 +15,14 @@
 
 struct control;
 
-struct bus_start { /* a zeroed one is valid */
+struct bus_start { /* zero-initialize before use */
     uint32_t hosts;
     unsigned doors;
     kith_time since_us;
-    kith_time bridge_us; /* BUS_BRIDGE is not applied again before */
+    kith_time bridge_us; /* BUS_BRIDGE is not applied again before this time */
 };
 
-/* Once a second. */
+/* Call once a second. */
 void bus_start_look(struct bus_start *b, struct control *c, struct turn *t);
 
 #endif

@@ -14,9 +14,9 @@
  */
 #define BUS_STORE_FILE "store.sh"
 
-/* Snapshots get new names all the time, so their whole folder lies outside, behind a symbolic link. The other files are
- * changed in place, so hard links show them as they are; a new one comes at a start and with each MiB of log. The
- * server deletes peers.idx first: what was linked while that is still there is whole. */
+/* Snapshots constantly get new names, so their whole directory is kept outside, behind a symbolic link. The other
+ * files are modified in place, so hard links stay current; a new file appears at each start and with each MiB of
+ * log. The server deletes peers.idx first, so a file that was linked while peers.idx still exists is intact. */
 #define BUS_STORE_SCRIPT                                                                           \
     "store=$2 kept=$2/kept live=$2/jetstream/'$SYS'/_js_/_meta_\n"                                 \
     "\n"                                                                                           \

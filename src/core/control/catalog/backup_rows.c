@@ -5,8 +5,8 @@
 
 #include <string.h>
 
-#define RETRY_FIRST_MS  INT64_C(60000) /* doubles with each failure, */
-#define RETRY_DOUBLINGS 6u             /* up to about an hour */
+#define RETRY_FIRST_MS  INT64_C(60000) /* doubles with each failure */
+#define RETRY_DOUBLINGS 6u             /* caps the backoff at about an hour */
 #define SKEW_MS         60000
 
 bool backup_has_directory(const struct service_spec *spec)
@@ -38,7 +38,7 @@ uint32_t backup_volume_names(const struct service_spec *spec, struct bytes ret[B
     return n;
 }
 
-/* Without the stack's prefix, so that a backup also fits the same service of another stack. */
+/* Omits the stack's prefix, so that a backup can be restored into the same service of another stack. */
 struct bytes backup_volume_part(const struct service_spec *spec, struct bytes volume,
                                 struct arena *mem)
 {

@@ -15,13 +15,13 @@
 
 /* ---- the rows of one service ---- */
 
-/* The rows that a service is made of, as far as they are here and can be read. One that another cluster runs in this
- * one's place (realm_rows.h) is stopped here. */
+/* The rows of a service, as far as they exist and can be decoded. A service of a standby realm (realm_rows.h) is
+ * treated as stopped. */
 struct service_rows {
     struct row service, spec, count;
     struct service_row says;
     struct count_row counts;
-    const struct service_spec *spec_says; /* in the caller's mem */
+    const struct service_spec *spec_says; /* in the caller's arena */
     struct ulid runs;
     bool has_service, unread, has_count, decided;
 };
@@ -55,11 +55,9 @@ static void service_rows_read(const struct state *state, const struct ulid *id, 
         ret->spec_says = specs_decode(content_of(&ret->spec), mem);
 }
 
-/* ---- counts of services ---- */
+/* ---- instance counts ---- */
 
-/* Maintains a service's instance counts (catalog.h), and marks the slots that are due because an instance changed. */
-
-/* Another one of its slot runs, by its row. */
+/* Returns whether another instance of the same slot is running, according to its row. */
 static bool has_double(const struct instance *i)
 {
     const struct sorted_list *all = &i->service->instances;
@@ -75,7 +73,8 @@ static bool has_double(const struct instance *i)
     return false;
 }
 
-/* It is among its service's now, or is about to go. */
+/* Updates the service's instance counts, and marks the slot as due. Call after adding the instance, or before
+ * removing it. */
 static void service_count(const struct instance *i, bool there)
 {
     struct service *s = i->service;
@@ -129,7 +128,7 @@ void catalog_touch(struct catalog *c, struct service *s)
     sorted_list_put(&c->touched, &by_id, sorted_list_from(&c->touched, &by_id, &s->id), s);
 }
 
-/* All of its slots are due, too. */
+/* Like catalog_touch(), and marks all slots as due. */
 static void touch_all(struct catalog *c, struct service *s)
 {
     slots_due_all(s->due, /* at_once= */ true);
@@ -154,15 +153,15 @@ struct service *catalog_take_touched(struct catalog *c, const struct ulid *after
     return s;
 }
 
-/* ---- life ---- */
+/* ---- creation, lookup and updates ---- */
 
-/* This host has the slot, or is to have it. */
+/* Returns whether the slot is on this host or is moving to it. */
 static bool is_here(const struct catalog *c, const struct placement *p)
 {
     return ulid_equal(&p->row.node, &c->self) || ulid_equal(&p->row.to, &c->self);
 }
 
-/* Whatever else there is of the slot. */
+/* Returns whether the instance is on this host, or its slot is placed on or moving to this host. */
 static bool is_slot_here(const struct catalog *c, const struct instance *i)
 {
     struct placement key = {.service = i->service->id, .slot = instance_slot(i)};
@@ -171,7 +170,7 @@ static bool is_slot_here(const struct catalog *c, const struct instance *i)
            TREE_FIND(here_tree, (struct here_tree *)(uintptr_t)&c->here, &key);
 }
 
-/* Out of the catalog, and freed. */
+/* Removes the placement from the catalog and frees it. */
 static void placement_drop(struct catalog *c, struct service *s, struct placement *p)
 {
     TREE_REMOVE(placement_tree, &s->placements, p);
@@ -272,7 +271,7 @@ struct instance *catalog_placed(const struct catalog *c, const struct placement 
     return catalog_instance(c, &p->row.node, &p->row.instance);
 }
 
-/* Rows of other services may speak of one before its own row is here. */
+/* Other rows may refer to a service before its own row arrives. */
 static struct service *need_service(struct catalog *c, const struct ulid *id)
 {
     struct service *s = catalog_get(c, id);
@@ -292,7 +291,7 @@ static void drop_if_empty(struct catalog *c, struct service *s)
         service_free(c, s);
 }
 
-/* What applications are told about it may be another. */
+/* Queues the service's current and previous names for a lookup update. */
 static void stir(const struct catalog *c, struct service *s)
 {
     uint64_t round = c->lookups ? c->lookups->round + 1 : 0;
@@ -307,7 +306,7 @@ static void stir(const struct catalog *c, struct service *s)
     s->stirred = round;
 }
 
-/* The name means another service now, or none. */
+/* Call when a name refers to a different service, or to none. */
 static void name_moved(struct catalog *c, struct bytes name)
 {
     for (const struct mention *m = mentions_first(c, name); m; m = mentions_next(m)) {
@@ -333,7 +332,7 @@ static void hold_content(struct content **place, struct content *c)
     content_release(former);
 }
 
-/* What is held of the service itself. */
+/* Updates the service from its own rows. */
 static void take_rows(struct catalog *c, struct service *s, const struct service_rows *rows)
 {
     const struct service_spec *spec = rows->spec_says;
@@ -355,7 +354,7 @@ static void take_rows(struct catalog *c, struct service *s, const struct service
     s->copied = spec && spec->copies;
     if (spec && spec->network.mode == NETWORK_MODE_PRIVATE)
         s->networked = c->networked = true;
-    s->stirred = 0; /* it may have another name now */
+    s->stirred = 0; /* its name may have changed */
     s->stated =
         spec ? (struct service_count){spec->count, spec->every_host} : (struct service_count){0};
     specs_forget(c->specs, s->contents[1]);
@@ -366,7 +365,7 @@ static void take_rows(struct catalog *c, struct service *s, const struct service
     ingress_claims_set(c, s, s->row.desired == DESIRED_REMOVED ? NULL : spec);
 }
 
-/* Reads everything that is held of the service itself again. */
+/* Reads the service's own rows from the state again. */
 static void reload(struct catalog *c, const struct state *state, const struct ulid *id)
 {
     struct service *s = need_service(c, id);
@@ -522,7 +521,7 @@ void catalog_doubt(struct catalog *c, const struct state *state, const struct ul
         struct instance *i = catalog_instance_of(c, row);
         struct slot slot = i ? instance_slot(i) : (struct slot){0};
         const struct placement *p = i ? catalog_placement(i->service, &slot) : NULL;
-        /* One that answered while its daemon was away, this time, was used all along. */
+        /* An instance that kept responding during this outage of its daemon stayed in use. */
         bool used = p && host && p->row.answers && p->row.answers + 1 >= host->incarnation &&
                     ulid_equal(&p->row.instance, instance_id(i));
 

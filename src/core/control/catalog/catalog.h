@@ -1,15 +1,16 @@
 #ifndef KITH_CONTROL_CATALOG_H
 #define KITH_CONTROL_CATALOG_H
 /*
- * The registry's rows about services, decoded and joined. All decisions in this directory are based on it.
+ * The cluster state's rows about services, decoded and joined. All of control's decisions about services are based on
+ * it.
  *
  * It holds each service with its current specification and count, the placements and instances of every host, the
- * names, and the dependency graph, without the edges that would close a cycle. Every write goes through context_put()
- * (control_internal.h), so the catalog is never behind the state.
+ * names, and the dependency graph, without the edges that would close a cycle. Every write goes through context_put(),
+ * so the catalog is never behind the state. The catalog owns these structs, and frees them when their rows change.
  *
  * It decides nothing, and skips rows that it cannot decode. A changed row costs O(log rows). Each query that runs after
- * every step (which services changed, what is placed here, what refers to a name) has its own index, since a registry
- * of 172,000 instances cannot be scanned each time.
+ * every step (which services changed, what is placed here, what refers to a name) has its own index, since 172,000
+ * instances cannot be scanned each time.
  */
 #include "core/control/catalog/ingress_claims.h"
 #include "core/control/catalog/instances.h"
@@ -27,10 +28,10 @@
 
 struct lost;
 
-/* A service is called so, needs one of this name, or has a rule about it (affinity.h). */
+/* A service's use of a name: as its own name, as a dependency, or in an affinity rule (affinity.h). */
 struct mention {
     TREE_ENTRY(mention) by_name;
-    struct bytes name; /* in a row that the service holds */
+    struct bytes name; /* borrowed from a row that the service holds */
     struct service *service;
 };
 
@@ -39,34 +40,35 @@ struct service_count {
     bool every_host;
 };
 
-/* There may be tens of thousands, so what its specification says is read when it is asked for: service_spec(). */
+/* There may be tens of thousands of services, so specifications are decoded on demand by service_spec(). */
 struct service {
-    struct ulid id;         /* first: it is found by an index of ids */
-    struct service_row row; /* in contents; its spec is the version that is to run (versions.h) */
-    struct service_count count;  /* of its count row */
-    struct service_count stated; /* by its specification */
-    struct mention *mentions;    /* its name, its needs, and behind these `rules_n` more */
+    struct ulid id; /* must be first: the id index points here */
+    /* Borrows from `contents`; row.spec is the version in effect (versions.h). */
+    struct service_row row;
+    struct service_count count;  /* from its count row */
+    struct service_count stated; /* from its specification */
+    struct mention *mentions; /* its name and dependencies, followed by `rules_n` affinity rules */
     uint16_t mentions_n, rules_n;
-    /* Of its instances, by their rows alone: those that are well, or were until they ended; and those that run, but for
-     * one in each slot. So what asks for more than there are of them need not look at thousands. */
+    /* Instance counts that depend only on rows, so that callers can skip scanning thousands of instances. `proven`
+     * counts those that are running and not `young`, or exited successfully. `spare` counts the running ones beyond
+     * one per slot. */
     uint32_t proven, spare;
-    bool known : 1;     /* it has a row; else only others' rows speak of it */
-    bool unread : 1;    /* its row is of a later version: what there is of it is left alone */
-    bool counted : 1;   /* it has a count row */
-    bool decided : 1;   /* about that version, see trial.h */
-    bool job : 1;       /* it runs at its times, see runs.h */
-    bool scaled : 1;    /* it has `scale:` */
-    bool backed_up : 1; /* it has `backup:` */
-    bool copied : 1;    /* it has `data: {copies: N}` */
-    bool networked : 1; /* it has a private network, or had one; control/network clears it */
-    bool touched : 1;   /* something about it changed since place.h last looked */
-    uint8_t decides;    /* whether this peer does, see place.h; 0: not known */
-    uint64_t
-        stirred; /* the round of lookup_changes.h that hears of it already, plus one; 0: none */
-    struct content *contents[2]; /* references: of its row and of its specification's, or NULL */
+    bool known : 1;     /* has a service row; otherwise only other rows refer to it */
+    bool unread : 1;    /* its row is from a newer release, so the service is left untouched */
+    bool counted : 1;   /* has a count row */
+    bool decided : 1;   /* the version in effect has a verdict (version_check.h) */
+    bool job : 1;       /* is a job (runs.h) */
+    bool scaled : 1;    /* has `scale:` */
+    bool backed_up : 1; /* has `backup:` */
+    bool copied : 1;    /* has `data: {copies: N}` */
+    bool networked : 1; /* has or had a private network; control/network clears the flag */
+    bool touched : 1;   /* changed since place.h last examined it */
+    uint8_t decides;    /* caches whether this peer is its coordinator (place.h); 0 if unknown */
+    uint64_t stirred;   /* 1 + the lookup_changes.h round in which it was queued; 0 if never */
+    struct content *contents[2]; /* references to its service row and spec row, or NULL */
     struct placement_tree placements;
-    struct sorted_list instances; /* in order of slot, see INSTANCES_FOREACH */
-    struct slots_due *due;        /* NULL: this peer does not place it */
+    struct sorted_list instances; /* sorted by slot; see INSTANCES_FOREACH */
+    struct slots_due *due;        /* NULL unless this peer coordinates it */
     kith_time healthy_changed_us; /* when the set of healthy instances last changed, as seen here */
 };
 
@@ -82,11 +84,11 @@ static inline int mention_compare(const struct mention *a, const struct mention 
 TREE_HEAD(mention_tree, mention);
 TREE_FUNCTIONS(mention_tree, mention, by_name, mention_compare)
 
-/* Holders of tokens whom the servers of the message bus are to know (access/bus_holders.h). */
-struct bus_users { /* a zeroed one is valid and empty */
+/* The token holders that are users of the message bus (access/bus_holders.h). */
+struct bus_users { /* zero-initialize before use */
     struct arena mem;
     struct bus_user {
-        struct bytes name, rights, mqtt_rights; /* bus_user_describe() */
+        struct bytes name, rights, mqtt_rights; /* set by bus_user_describe() */
     } * items;
     uint32_t count;
 };
@@ -98,41 +100,42 @@ struct catalog {
     struct stills stills;
     struct sorted_list services; /* by id; see SERVICES_FOREACH */
     struct ulid_index by_id;
-    uint32_t known, scaled, backed_up, copied; /* of them */
-    bool networked;                            /* one of them may be */
+    uint32_t known, scaled, backed_up, copied; /* number of services with each flag */
+    bool networked;                            /* some service may have the `networked` flag */
     struct sorted_list touched;                /* services, by id */
-    struct sorted_list names;   /* the contents of their rows, by name; see NAMES_FOREACH */
-    struct sorted_list renamed; /* those of them whose service has had several */
+    struct sorted_list names;   /* contents of the name rows, sorted by name; see NAMES_FOREACH */
+    struct sorted_list renamed; /* the names of services that were renamed */
     struct mention_tree mentions, rules;
     struct sorted_list instances; /* of all hosts, by the hash of their keys */
     struct here_tree here;        /* placements on this host, and of slots that move to it */
     struct leases leases;
     struct ingress_claims *ingress; /* NULL until a service has an ingress name */
-    uint64_t
-        given; /* counts up with whatever may change what hosts are to have, see tally_keep() */
+    /* Incremented by each change that may affect what is placed on hosts; see tally_keep(). */
+    uint64_t given;
     struct voters voters;
     struct volumes volumes;
     struct bus_users bus_users;
     struct graph *graph;
-    struct specs *specs;            /* that were decoded in this step */
-    struct lookup_changes *lookups; /* hears of the names whose services change */
-    struct arena scratch; /* of one call; kept, since blocks that come and go would leave holes */
-    /* Of the last row, when it was an instance's that is there now: the state that was known until then, or
+    struct specs *specs;            /* cache of decoded specifications */
+    struct lookup_changes *lookups; /* receives the names of changed services */
+    struct arena scratch; /* scratch space for one call; reused to avoid heap fragmentation */
+    /* If the last applied row added or updated an instance: that instance, and its previous state or
      * CATALOG_UNKNOWN. */
     const struct instance *taken;
     int taken_before;
-    bool is_here;    /* the last row was one of a slot that this host has, had, or is to have */
-    bool is_nothing; /* it changes nothing that anybody goes by: leases_row() */
+    bool is_here;    /* the last row concerned a slot that this host has, had or will have */
+    bool is_nothing; /* the last row affects no decision; see leases_row() */
 };
 #define CATALOG_UNKNOWN (-1)
 
-/* for each name in order, former ones too, as a content `n` (a variable of the caller's) whose key is the name */
+/* Iterates over all names in order, including previous ones. `n` is the caller's content variable, whose key is the
+ * name. */
 #define NAMES_FOREACH(n, catalog) INSTANCES_FOREACH (n, &(catalog)->names)
 
-/* for each service in order of ids, known or not; none may come or go meanwhile */
+/* Iterates over all services by id, `known` or not. None may be added or removed meanwhile. */
 #define SERVICES_FOREACH(s, catalog) INSTANCES_FOREACH (s, &(catalog)->services)
 
-/* For INSTANCES_FOREACH; s may be NULL: there are none. */
+/* For INSTANCES_FOREACH. Returns an empty list if `s` is NULL. */
 static inline const struct sorted_list *service_instances(const struct service *s)
 {
     static const struct sorted_list none;
@@ -140,12 +143,13 @@ static inline const struct sorted_list *service_instances(const struct service *
     return s ? &s->instances : &none;
 }
 
-static inline struct instance *service_first_instance(const struct service *s) /* the first */
+static inline struct instance *service_first_instance(const struct service *s)
 {
     return sorted_list_at(&s->instances, (struct sorted_list_place){0});
 }
 
-static inline struct placement *service_placements(const struct service *s) /* placement_tree */
+/* Returns the first placement, for iterating over placement_tree. */
+static inline struct placement *service_placements(const struct service *s)
 {
     return TREE_FIRST(placement_tree, (struct placement_tree *)(uintptr_t)&s->placements);
 }
@@ -154,51 +158,54 @@ void catalog_init(struct catalog *c, const struct members *members, const struct
                   struct lookup_changes *lookups);
 void catalog_deinit(struct catalog *c);
 
-/* It is looked at again by place.h: its slots that are due. */
+/* Queues the service, so that place.h examines its due slots. */
 void catalog_touch(struct catalog *c, struct service *s);
-/* The first touched one after a service (zero: of all), which is touched no longer; NULL: none. In order of ids. */
+/* Dequeues the touched service with the lowest id above `after`, which is zero to start. Returns NULL if there is
+ * none. */
 struct service *catalog_take_touched(struct catalog *c, const struct ulid *after);
 
-/* A row changed, or is there at start: `row` as the state holds it. Rows of other tables are ignored. */
+/* Applies a changed or initially loaded row, as the state holds it. Rows of unrelated tables are ignored. */
 void catalog_row(struct catalog *c, const struct state *state, const struct row *row,
                  kith_time now_us);
-/* A host that was lost is back with another daemon. What was not used until now counts again when that one speaks of
- * it, or when the doubt ends. */
+/* Sets or clears `unconfirmed` on the instances of a lost host that returned with a new daemon. They do not count as
+ * running until the daemon rewrites their rows or the flag is cleared. Instances that stayed in use are exempt. */
 void catalog_doubt(struct catalog *c, const struct state *state, const struct ulid *node, bool on);
-/* An instance of this host has left lookups and waits out `stop.after`. The next change of its row ends that, too. */
+/* Marks a local instance that was removed from lookups and is waiting for `stop.after`. The next change of its row
+ * also clears the mark. */
 void catalog_linger(struct catalog *c, const struct ulid *node, const struct ulid *id, bool on);
-/* Others may decide for services than did. */
+/* Call when the coordinators of services may have changed. */
 void catalog_deciders(struct catalog *c);
-/* A member came or went: what runs there counts, or does not count any more. */
+/* Call when a member's state has changed, which determines whether its instances count. */
 void catalog_member(struct catalog *c, const struct state *state, const struct ulid *node,
                     kith_time now_us);
 
-struct service *catalog_get(const struct catalog *c, const struct ulid *id); /* known or not */
-/* Known, and the one in effect; also by a former name (references.h). */
+struct service *catalog_get(const struct catalog *c, const struct ulid *id); /* `known` or not */
+/* Returns the `known` service that owns this current or previous name (references.h), or NULL. */
 struct service *catalog_find(const struct catalog *c, struct bytes name);
-/* Only by its present name. */
+/* Like catalog_find(), but only by the current name. */
 struct service *catalog_named(const struct catalog *c, struct bytes name);
-/* As people name one: as catalog_find(), or by its id. */
+/* Resolves user input: like catalog_find(), or by service id. */
 struct service *catalog_meant(const struct catalog *c, struct bytes word);
 struct placement *catalog_placement(const struct service *s, const struct slot *slot);
 struct instance *catalog_instance(const struct catalog *c, const struct ulid *node,
                                   const struct ulid *id);
-/* Of an instance's row; NULL: it could not be read. */
+/* Returns the instance for a row, or NULL if the row could not be decoded. */
 struct instance *catalog_instance_of(const struct catalog *c, const struct row *row);
-/* The instance that a placement speaks of; NULL: its host has not said anything yet. */
+/* Returns the instance that a placement names, or NULL if its host has not reported it yet. */
 struct instance *catalog_placed(const struct catalog *c, const struct placement *p);
-/* Its specification's row is here and can be read. */
+/* Returns whether the specification's row has arrived and can be decoded. */
 static inline bool service_has_spec(const struct service *s)
 {
     return s->contents[1] != NULL;
 }
 
-/* What it says; NULL: it is not here. Borrowed until catalog_rest(), or until a row of the service changes. */
+/* Returns the specification, or NULL if it has not arrived. Valid until catalog_trim_cache(), or until a row of the
+ * service changes. */
 const struct service_spec *service_spec(const struct catalog *c, const struct service *s);
-/* Frees what was decoded: at the start of each step's decisions. */
+/* May free the decoded specifications. Call at the start of each step's decisions. */
 void catalog_rest(struct catalog *c);
 
-/* Another creation of the same name is the one in effect. */
+/* Returns whether another service, created with the same name, owns that name. */
 bool service_is_alias(const struct catalog *c, const struct service *s);
 
 #endif

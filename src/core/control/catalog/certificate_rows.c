@@ -8,7 +8,7 @@
 #include <string.h>
 
 #define ACCOUNT_NAME    "the account key"
-#define COMMON_NAME_MAX 64 /* lego 4.9 puts the name there */
+#define COMMON_NAME_MAX 64 /* lego 4.9 uses the name as the common name */
 
 /* ---- rows ---- */
 
@@ -89,7 +89,7 @@ static void read_row(struct site_certificate *cert, const struct state *state,
     row->next_ms = row->unreachable_ms = row->unchecked_ms = 0;
 }
 
-/* ---- where a certificate comes from ---- */
+/* ---- certificate sources ---- */
 
 static bool has_valid_labels(struct bytes name)
 {
@@ -189,7 +189,7 @@ static struct site_certificate of_claim(const struct catalog *c, const struct st
         return cert;
     }
     cert.source = CERTIFICATE_SECRET;
-    /* The major of a secret is when its value was set. */
+    /* A secret's major version is the time when its value was set. */
     cert.version = hash64_pair(cert.secret, ulid_bytes(&cert.name_claim)) +
                    state_major(state, TABLE_ID_SECRET, cert.secret);
     return cert;
@@ -222,7 +222,7 @@ struct site_certificate *certificates_find(struct certificates *all, const struc
     return ulid_equal(&all->account.id, id) ? &all->account : NULL;
 }
 
-/* ---- what is served ---- */
+/* ---- served certificates ---- */
 
 bool certificate_is_ordered(const struct site_certificate *cert)
 {
@@ -235,7 +235,7 @@ bool certificate_is_served(const struct site_certificate *cert, int64_t now_ms)
 
     if (ulid_is_zero(&row->stored))
         return false;
-    if (row->imported) /* the former owner of a name knows that key */
+    if (row->imported) /* the previous owner of a name knows the imported key */
         return cert->source != CERTIFICATE_NONE && ulid_equal(&row->name_claim, &cert->name_claim);
     return cert->source != CERTIFICATE_NONE || now_ms < row->not_after_ms;
 }

@@ -1,10 +1,10 @@
 #ifndef KITH_CONTROL_CERTIFICATE_ROWS_H
 #define KITH_CONTROL_CERTIFICATE_ROWS_H
 /*
- * Where the certificate of each ingress name comes from, and what table certificate says about it. Every host computes
- * the same from the registry. https/ordering.h writes the rows.
+ * The source of each ingress name's certificate, and its row in table certificate. Every host computes the same result
+ * from the cluster state. https/ordering.h writes the rows.
  *
- * The table has a row for each name, one for the account key, and one for each host that lacks lego.
+ * The table has a row for each name, one for the account key, and one for each host that lacks the ACME client lego.
  */
 #include "core/control/catalog/catalog.h"
 #include "core/wire/gen/https.h"
@@ -12,7 +12,7 @@
 #define HTTPS_KEY         "https" /* in table cluster */
 #define HTTPS_DIRECTORY   "https://acme-v02.api.letsencrypt.org/directory"
 #define HTTPS_ENABLE_HINT "`kith certs enable EMAIL --accept-terms`"
-/* The first byte of an id: a time that no clock will show, so the id can be a key of table lease. */
+/* The first byte of a certificate id. No real ULID has such a timestamp, so the id can be a key of table lease. */
 #define CERTIFICATE_ID_MARK 0xfe
 
 enum certificate_source {
@@ -32,36 +32,36 @@ struct site_certificate { /* borrows from the catalog */
     enum certificate_source source;
     const char *why_none;
     struct bytes secret;
-    uint64_t version;           /* changes with that secret and with the claim */
-    struct certificate_row row; /* without what it says about another CA than the present one */
+    uint64_t version;           /* changes with `secret` and with the claim */
+    struct certificate_row row; /* failure and retry fields from a previous CA are cleared */
 };
 
 struct certificates {
     struct https_settings settings;
     struct site_certificate account;
-    struct site_certificate *items; /* of all names */
+    struct site_certificate *items; /* one per name */
     uint32_t n;
 };
 
-/* False: the cluster has no settings, rows or secrets for HTTPS. */
+/* Returns false if the cluster has no settings, rows or secrets for HTTPS. */
 bool certificates_are_used(const struct catalog *c, const struct state *state);
 
-/* All results are in mem. */
 bool certificate_settings_use_secret(const struct state *state, struct bytes secret);
+/* The result is allocated in `mem`. */
 struct certificates certificates_list(const struct catalog *c, const struct state *state,
                                       struct arena *mem);
-/* NULL: no service has that name. */
+/* Returns NULL if the id belongs neither to a name in use nor to the account. */
 struct site_certificate *certificates_find(struct certificates *all, const struct ulid *id);
 
-/* Of a name in normal form. */
+/* `name` must be normalized. */
 struct ulid certificate_id(struct bytes name);
-/* A zeroed one if there is none. */
+/* Returns zeros if there is no row. */
 struct certificate_row certificate_row_get(const struct state *state, const struct ulid *id,
                                            struct arena *mem);
 
 bool certificate_is_ordered(const struct site_certificate *cert);
-/* Whether the ingress serves what is stored. An expired one is served while a successor is wanted, because falling back
- * to HTTP would hide the failure. */
+/* Returns whether the ingress serves the stored certificate. An expired one is served while a successor is wanted,
+ * because falling back to HTTP would hide the failure. */
 bool certificate_is_served(const struct site_certificate *cert, int64_t now_ms);
 
 struct certificate_age {
@@ -69,7 +69,7 @@ struct certificate_age {
     uint32_t used_permille; /* of the lifetime */
 };
 
-/* The worst values among the served certificates of a service. False: it has none. */
+/* Finds the worst values among a service's served certificates. Returns false if it has none. */
 bool certificate_age_of(struct certificate_age *ret, const struct catalog *c,
                         const struct state *state, const struct service *s, int64_t now_ms);
 

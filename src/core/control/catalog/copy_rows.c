@@ -137,7 +137,7 @@ struct copies_spec copy_policy_of(const struct catalog *c, const struct volume_g
     return all;
 }
 
-/* No service's name has a slash. */
+/* The slash avoids collisions with service names. */
 struct ulid copy_lease_id(const struct ulid *node)
 {
     uint8_t name[1 + sizeof(node->b)] = {'/'};

@@ -11,7 +11,7 @@ bool copy_status_can_serve(const struct catalog *c, const struct turn *t, const 
     bool can = copy_is_standby(v, node) && node_lives(c, node) &&
                copy_is_complete(&c->volumes, v, &row.snapshot);
 
-    /* It is about to delete its link to the volume. */
+    /* A host that is listed as a leftover is about to delete its link to the volume. */
     for (uint32_t k = 0; k < c->volumes.count; k++)
         can &= !copy_set_has(v, &c->volumes.items[k]) ||
                !volume_is_left_on(&c->volumes.items[k], node);
@@ -67,7 +67,7 @@ static const struct volume *find_outsider(const struct catalog *c, const struct 
     return NULL;
 }
 
-/* Of the copies themselves, for automatic and manual failover alike. */
+/* Returns a deficiency of the copies themselves, which applies to automatic and manual failover alike, or NULL. */
 static const char *find_gap(const struct catalog *c, const struct turn *t, const struct volume *v,
                             struct ulid *ret, struct arena *mem)
 {
@@ -126,7 +126,7 @@ const char *copy_status_obstacle(const struct catalog *c, const struct turn *t,
                                 : "no running service needs it, and its host may have newer data";
 }
 
-/* ---- for people ---- */
+/* ---- status output ---- */
 
 static void describe_hosts(struct volume_info *info, const struct catalog *c, const struct turn *t,
                            const struct volume *v, struct arena *mem)
@@ -164,7 +164,7 @@ static void describe_fallback(struct volume_info *info, const struct catalog *c,
     }
 }
 
-/* They stay when the volume leaves its set. */
+/* Data retained from before a failover remains even after the volume leaves its set. */
 static void describe_aside(struct volume_info *info, const struct catalog *c, const struct turn *t,
                            const struct volume *v, struct arena *mem)
 {
@@ -238,7 +238,7 @@ void copy_status_describe(struct volume_info *info, const struct catalog *c, con
         problem = arena_str(mem, v->note);
     if (volume_is_pooled(v))
         info->set = v->pool.set;
-    if (volume_is_pooled(v) && !wanted && !v->pool.policy.count) { /* it has snapshots only */
+    if (volume_is_pooled(v) && !wanted && !v->pool.policy.count) { /* snapshots only */
         struct bytes error = copy_row_of(t->state, &v->home, &v->pool.set, mem).error;
 
         problem = error.len ? arena_str(mem, error) : NULL;

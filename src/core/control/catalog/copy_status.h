@@ -1,20 +1,23 @@
 #ifndef KITH_CONTROL_COPY_STATUS_H
 #define KITH_CONTROL_COPY_STATUS_H
-/* How well its standby copies protect a volume (copy_rows.h). Failover and all status output use this. */
+/* Evaluates how well a volume's standby copies protect it (copy_rows.h). Failover and all status output use this
+ * module. */
 #include "core/control/catalog/copy_rows.h"
 #include "core/state/turn.h"
 
-/* Whether this host is a live standby with a copy of the whole set. */
+/* Returns whether `node` is a live standby with a copy of the whole set. */
 bool copy_status_can_serve(const struct catalog *c, const struct turn *t, const struct volume *v,
                            const struct ulid *node);
-/* Of those, the one with the newest copy. False: there is none. */
+/* Finds the standby with the newest copy among those that can serve. Returns false if there is none. */
 bool copy_status_best(const struct catalog *c, const struct turn *t, const struct volume *v,
                       struct ulid *ret);
-/* Why no standby would take over automatically if the home were down now. In mem. NULL: *ret would. */
+/* Returns why no standby would take over automatically if the home were down now, in `mem`. Returns NULL if *ret
+ * would take over. */
 const char *copy_status_obstacle(const struct catalog *c, const struct turn *t,
                                  const struct volume *v, struct ulid *ret, struct arena *mem);
 
-/* Fills in what `info` says of copies. `wanted`: by the services of its group. In mem. */
+/* Fills in the copy-related fields of `info`, in `mem`. `wanted` is the number of copies that the group's services
+ * request. */
 void copy_status_describe(struct volume_info *info, const struct catalog *c, const struct turn *t,
                           const struct volume *v, uint32_t wanted, struct arena *mem);
 

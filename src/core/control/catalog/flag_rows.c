@@ -3,7 +3,7 @@
 #include "core/flags/flag_check.h"
 #include "core/flags/flag_pack.h"
 
-#define MARK "\t" /* no service's name begins so */
+#define MARK "\t" /* no service name starts with a tab */
 
 struct bytes flag_rows_key(struct bytes name, struct arena *mem)
 {

@@ -14,7 +14,7 @@
 #define FLAG_ROWS_FLAG  "flag/"
 #define FLAG_ROWS_TRIAL "trial/"
 
-/* Majors of a trial's row; that of a step is its number. */
+/* Major versions of a canary's row. During a rollout, the major version is the step number. */
 #define FLAG_MAJOR_WITHDRAWN 100u
 #define FLAG_MAJOR_REMOVED   101u
 
@@ -24,22 +24,23 @@ struct flag_state {
 };
 
 struct bytes flag_rows_key(struct bytes name, struct arena *mem);
-/* `round` NULL: what the keys of all its trials begin with. */
+/* If `round` is NULL, returns the key prefix of all the flag's canaries. */
 struct bytes flag_rows_trial_key(struct bytes name, const struct ulid *round, struct arena *mem);
-/* Of the flag that a row of either kind is about. */
+/* Returns the flag's name from a key of either kind. */
 struct bytes flag_rows_name(struct bytes key);
 
-/* In mem. False: there is no such flag, or none that this version can follow. */
+/* Decodes the flag into `mem`. Returns false if it does not exist, or this release cannot evaluate it. */
 bool flag_rows_get(const struct state *state, struct bytes name, struct flag_state *ret,
                    struct arena *mem);
 
-/* For endpoints/lookups.h: each is told as a service of the namespace FLAG_SPACE, whose only meta is its words. */
+/* Queue flags for endpoints/lookups.h. A flag is published as a service in the namespace FLAG_SPACE, whose only meta
+ * value is the packed flag. */
 
 void flag_rows_touch(struct lookup_changes *l, struct bytes name);
 void flag_rows_touch_all(struct lookup_changes *l, const struct state *state);
-/* Whether what is to be told by this name is a flag. */
+/* Returns whether a name queued in lookup_changes.h denotes a flag. */
 bool flag_rows_has(struct bytes name);
-/* `host`: the name of this one. */
+/* `host` is this host's name. */
 void flag_rows_fill(const struct state *state, struct bytes host, struct lookup_service *ret,
                     struct arena *mem);
 

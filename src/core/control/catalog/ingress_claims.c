@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-/* A wildcard comes right before the names that it covers. */
+/* A wildcard sorts directly before the names that it covers. */
 static int compare_names(struct bytes a, struct bytes b)
 {
     int order = bytes_compare(ingress_name_parent(a), ingress_name_parent(b));
@@ -38,7 +38,7 @@ TREE_DEFINE(claimant_tree, ingress_claim, by_service, compare_services)
 struct ingress_claims {
     struct route_tree routes;
     struct claimant_tree claimants;
-    uint32_t certificates; /* claims that have one */
+    uint32_t certificates; /* number of claims that name a certificate */
 };
 
 struct ingress_route ingress_route_of(const struct service_spec *spec, uint32_t index,
@@ -69,7 +69,8 @@ static struct ingress_claim *claim_of(const struct catalog *c, const struct serv
     return c->ingress && s ? TREE_FIND(claimant_tree, &c->ingress->claimants, &key) : NULL;
 }
 
-/* The first claim on that name from `at` on. A service that lost its own name to a twin does not count. */
+/* Returns the first claim on `name`, starting at `at`. Skips aliases: services that lost their name to another
+ * service. */
 static struct ingress_claim *counted(const struct catalog *c, struct ingress_claim *at,
                                      struct bytes name)
 {
@@ -94,7 +95,7 @@ static struct ingress_claim *next(const struct catalog *c, struct ingress_claim 
     return counted(c, TREE_NEXT(route_tree, /* tree= */ NULL, at), at->route.name);
 }
 
-/* The first claim that counts from `at` on, on another name than `skipped`. */
+/* Returns the first claim on a name other than `skipped`, starting at `at`. Skips aliases. */
 static struct ingress_claim *other_name(const struct catalog *c, struct ingress_claim *at,
                                         struct bytes skipped)
 {
@@ -156,7 +157,7 @@ static struct bytes copy_to(uint8_t **at, struct bytes text)
     return bytes_of(*at - text.len, text.len);
 }
 
-/* One allocation with its texts. NULL: the specification has no such name. */
+/* Allocates the claim and its strings in one block. Returns NULL if the specification has no name at `index`. */
 static struct ingress_claim *claim_new(const struct service *s, const struct service_spec *spec,
                                        uint32_t index)
 {
@@ -190,7 +191,7 @@ static struct ingress_claim *claim_new(const struct service *s, const struct ser
     return claim;
 }
 
-/* Either may be NULL. */
+/* `old` and `claim` may be NULL. Takes ownership of `claim`. */
 static void replace(struct catalog *c, struct ingress_claim *old, struct ingress_claim *claim)
 {
     if (old && claim && compare_routes(old, claim) == 0 &&
@@ -246,7 +247,7 @@ void ingress_claims_free(struct ingress_claims *all)
     mem_free(all);
 }
 
-/* ---- who wins ---- */
+/* ---- conflict resolution ---- */
 
 static bool shares_name(const struct ingress_claim *a, const struct ingress_claim *b)
 {

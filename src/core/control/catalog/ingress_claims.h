@@ -1,15 +1,16 @@
 #ifndef KITH_CONTROL_INGRESS_CLAIMS_H
 #define KITH_CONTROL_INGRESS_CLAIMS_H
 /*
- * Which service gets the requests for an ingress name and path. Every host computes the same answer from the
+ * Decides which service gets the requests for an ingress name and path. Every host computes the same result from the
  * specifications alone, whatever order they arrived in.
  *
- * Services that share a name by paths have the same `name_claim` (commands/spec_claims.h). The oldest `name_claim`
- * owns the name with all of its paths. Among its services, the oldest `path_claim` gets a path. Earlier releases wrote
+ * Services that share a name by paths have the same `name_claim` (commands/spec_claims.h). The oldest `name_claim` owns
+ * the name with all of its paths. Among its services, the oldest `path_claim` gets a path. Earlier releases wrote
  * neither: their claims are the oldest, and are ordered as HAProxy's rules were.
  *
- * A wildcard stands for one label. A request goes to an exact name first, so a wildcard takes no name from anybody. An
- * exact name loses to a wildcard with an older `name_claim`; one that its owner has permitted has the same.
+ * A wildcard matches one label. A request goes to an exact name first, so a new wildcard takes over no existing name.
+ * An exact name loses to a wildcard with an older `name_claim`. If the wildcard's owner permitted the name, both have
+ * the same `name_claim`.
  *
  * A stopped service keeps its claim. A change costs O(log claims), and a lookup change for each service of that name,
  * or of the names that a wildcard covers.
@@ -23,8 +24,8 @@ struct ingress_claims;
 struct service;
 
 struct ingress_route {
-    struct bytes name; /* in lower case, without a last dot; empty: no ingress */
-    struct bytes path; /* without last slashes, so empty for / */
+    struct bytes name; /* lower case, without a trailing dot; empty if there is no ingress */
+    struct bytes path; /* without trailing slashes, so empty for / */
 };
 
 struct ingress_claim {
@@ -33,43 +34,46 @@ struct ingress_claim {
     struct ulid name_claim, path_claim;
     uint32_t index;                   /* among the names of the service */
     struct bytes author, certificate; /* as in mesh_spec */
-    struct bytes rank;                /* decides between equal claims */
+    struct bytes rank;                /* tie-breaker between equal claims */
     TREE_ENTRY(ingress_claim) by_route, by_service;
 };
 
-/* Of one of its names (core/wire/ingress_names.h). In mem and `spec`. */
+/* Returns the route of one of the specification's names (core/wire/ingress_names.h). It borrows from `mem` and
+ * `spec`. */
 struct ingress_route ingress_route_of(const struct service_spec *spec, uint32_t index,
                                       struct arena *mem);
 bool ingress_route_equal(struct ingress_route a, struct ingress_route b);
 
-/* `spec` NULL: the service claims nothing. */
+/* Replaces the service's claims. If `spec` is NULL, it claims nothing. */
 void ingress_claims_set(struct catalog *c, const struct service *s,
                         const struct service_spec *spec);
-/* Another service may win its name now. */
+/* Queues lookup updates for all services on the ingress names of `s`, because the winner may have changed. */
 void ingress_claims_touch(const struct catalog *c, const struct service *s);
 void ingress_claims_free(struct ingress_claims *all);
 
-/* The results are borrowed until a row of a service changes. NULL: there is none. */
+/* The following functions return NULL if there is no such claim. Results are valid until a row of a service changes. */
 
-/* The claim of `s`, which may be NULL, if it is for this route and shares the name with its owner. */
+/* Returns the claim of `s` on this route, if it has the same `name_claim` as the name's owner. `s` may be NULL. */
 const struct ingress_claim *ingress_claims_kept(const struct catalog *c, const struct service *s,
                                                 struct ingress_route route);
-/* The claim that gets the requests for this route now. If no path covers the route: the oldest claim on its name. */
+/* Returns the claim that currently gets the route's requests or, if no path covers the route, the oldest claim on
+ * its name. */
 const struct ingress_claim *ingress_claims_owner(const struct catalog *c,
                                                  struct ingress_route route);
-/* The claim to which that of `s` for one of its names has lost. */
+/* Returns the claim that beats the claim of `s` on its name number `index`. */
 const struct ingress_claim *ingress_claims_winner(const struct catalog *c, const struct service *s,
                                                   uint32_t index);
 
-/* One claim of each name that gets requests. `after` NULL: the first. */
+/* Iterates over the names that get requests, returning one claim for each. Pass NULL to start. */
 const struct ingress_claim *ingress_claims_next_name(const struct catalog *c,
                                                      const struct ingress_claim *after);
-/* The same for a name in the form of a route. */
+/* Returns that claim for one normalized name. */
 const struct ingress_claim *ingress_claims_find_name(const struct catalog *c, struct bytes name);
-/* From there on, the other claims that share the name. */
+/* Returns the next claim after `after` that shares its name. */
 const struct ingress_claim *ingress_claims_next_sharer(const struct catalog *c,
                                                        const struct ingress_claim *after);
-/* One claim of each exact name that a wildcard covers. None for a name that is no wildcard. */
+/* Iterates over the exact names that a wildcard covers, returning one claim for each. Returns NULL if the name is
+ * not a wildcard. */
 const struct ingress_claim *ingress_claims_next_covered(const struct catalog *c,
                                                         struct bytes wildcard,
                                                         const struct ingress_claim *after);

@@ -95,8 +95,8 @@ void instance_key_put(struct buf *out, const struct ulid *node, const struct uli
     buf_append(out, id->b, sizeof(id->b));
 }
 
-/* Decodes with lists in exactly as much memory as they need: there are many of these. What else a value
- * says is viewed where it lies. */
+/* Decodes a value whose lists get exactly the memory that they need, because there are many placements. Strings
+ * point into `value`. */
 static bool decode_exactly(void *ret, const struct wire_struct *type, struct bytes value,
                            struct arena *mem)
 {
@@ -136,7 +136,7 @@ void placement_free(struct placement *p)
     mem_free(p);
 }
 
-/* Room for the lists of most rows: a few ports. */
+/* Enough bytes for the lists of a typical row: a few ports. */
 #define INSTANCE_LISTS 256
 
 const struct ulid *instance_node(const struct instance *i)
@@ -170,7 +170,7 @@ struct slot instance_slot(const struct instance *i)
     return slot;
 }
 
-/* What such a list is searched by. */
+/* The search key for instances_by_slot. */
 struct wanted {
     struct bytes slot;
     const struct ulid *id;
@@ -185,7 +185,7 @@ static int compare_slots(const void *element, const void *key)
     return order ? order : ulid_compare(instance_id(i), wanted->id);
 }
 
-/* Of equal slots and ids, the node decides nothing: an id is one of a kind. */
+/* Ids are unique, so the node is not needed as a tie-breaker. */
 const struct sorted_list_rule instances_by_slot = {.compare = compare_slots};
 
 struct sorted_list_place instances_place(const struct sorted_list *all, const struct instance *i)
@@ -238,7 +238,7 @@ struct instance *instances_find(const struct sorted_list *all, const struct ulid
     return NULL;
 }
 
-/* Where these bytes stand in the value; its length: nowhere. */
+/* Returns the offset of these bytes in `value`, or value.len if they do not occur. */
 static size_t find_in(struct bytes value, const void *what, size_t len)
 {
     size_t at = 0;
@@ -248,7 +248,7 @@ static size_t find_in(struct bytes value, const void *what, size_t len)
     return at + len <= value.len ? at : value.len;
 }
 
-/* Room for the lists of most rows: a few ports. */
+/* Enough bytes for the lists of a typical row: a few ports. */
 #define INSTANCE_LISTS 256
 
 struct instance *instance_new(const struct row *row, struct ulid *ret_service)
@@ -266,7 +266,7 @@ struct instance *instance_new(const struct row *row, struct ulid *ret_service)
         size_t spec_at = find_in(row->value, value.spec.b, sizeof(value.spec.b));
         size_t slot_at = (size_t)(value.slot.data - row->value.data);
 
-        if (spec_at <= UINT16_MAX && slot_at <= UINT16_MAX) { /* as kithd writes it */
+        if (spec_at <= UINT16_MAX && slot_at <= UINT16_MAX) { /* true for rows that kithd writes */
             struct content *c = content_reference(content_of(row));
 
             i = content_note(c, sizeof(*i));

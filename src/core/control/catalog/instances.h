@@ -22,43 +22,46 @@ struct slot {
 
 struct slot slot_ordinal(uint32_t number);
 struct slot slot_node(const struct ulid *node);
-bool slot_from(struct slot *ret, struct bytes bytes); /* false: of no known length */
+bool slot_from(struct slot *ret, struct bytes bytes); /* false if the length is invalid */
 struct bytes slot_bytes(const struct slot *slot);     /* borrowed */
 int slot_compare(const struct slot *a, const struct slot *b);
-uint32_t slot_number(const struct slot *slot); /* of an ordinal; UINT32_MAX for a node */
+uint32_t slot_number(const struct slot *slot);             /* UINT32_MAX for a host slot */
 void slot_print(struct buf *out, const struct slot *slot); /* 0, 1, ... or the node's id */
 
 struct placement {
     struct ulid service;
     struct slot slot;
     TREE_ENTRY(placement) by_slot;
-    TREE_ENTRY(placement) by_service; /* of those on this host: service, slot */
-    struct placement_row row;         /* in content and mem */
+    TREE_ENTRY(placement) by_service; /* links the placements on this host, by service and slot */
+    struct placement_row row;         /* borrows from `content` and `mem` */
     uint64_t epoch;
     uint64_t hash;
-    struct content *content; /* of its row, a reference */
-    struct arena mem;        /* its lists; most have none */
+    struct content *content; /* a reference to its row */
+    struct arena mem;        /* for the row's lists; usually empty */
 };
 
 struct service;
 
-/* What is decided by; there may be hundreds of thousands, so what its row says is read there: by the functions below,
- * and all of it by instance_says(). */
+/* The fields of an instance that decisions need. There may be hundreds of thousands of instances, so other fields
+ * are read from the row on demand, by the accessors below or by instance_decode(). */
 struct instance {
-    struct content *content;   /* of its row, a reference */
-    struct service *service;   /* which holds it */
-    uint16_t spec_at, slot_at; /* in the row's value; spec_at 0: it names none */
+    struct content *content; /* a reference to its row */
+    struct service *service; /* the owner */
+    /* Offsets in the row's value; spec_at is 0 if the row has no spec id. */
+    uint16_t spec_at, slot_at;
     uint8_t slot_len, ports_n;
     uint8_t state; /* an enum instance_state */
+    /* Copies of the instance_row fields with these names (proto/service.toml). */
     bool given_up : 1, yields : 1, young : 1, renews : 1;
-    bool done : 1, succeeded : 1; /* it ended by itself for good, and with status 0 */
-    uint8_t doubted : 1;          /* not by its row: see catalog_doubt() */
-    uint8_t lingers : 1;          /* not by its row: see catalog_linger() */
+    /* Exited on its own and is not restarted; likewise, with status 0. */
+    bool done : 1, succeeded : 1;
+    uint8_t doubted : 1; /* local state; see catalog_set_unconfirmed() */
+    uint8_t lingers : 1; /* local state; see catalog_set_lingering() */
 };
 
 _Static_assert(sizeof(struct instance) <= 24, "there are hundreds of thousands");
 
-/* Somebody sends its slot to another host. */
+/* Returns whether the slot is being moved to another host. */
 static inline bool placement_moves(const struct placement *p)
 {
     return !ulid_is_zero(&p->row.to) && !ulid_equal(&p->row.to, &p->row.node);
@@ -81,44 +84,44 @@ TREE_HEAD(here_tree, placement);
 TREE_FUNCTIONS(placement_tree, placement, by_slot, placement_compare_slot)
 TREE_FUNCTIONS(here_tree, placement, by_service, placement_compare_here)
 
-/* Keys of the two tables. False: not such a key. */
+/* Parse and build the keys of the two tables. Parsing returns false for a malformed key. */
 bool placement_key(struct bytes key, struct ulid *ret_service, struct slot *ret_slot);
 bool instance_key(struct bytes key, struct ulid *ret_node, struct ulid *ret_id);
 void placement_key_put(struct buf *out, const struct ulid *service, const struct slot *slot);
 void instance_key_put(struct buf *out, const struct ulid *node, const struct ulid *id);
 
-/* A placement or an instance with what a row says, which a state handed out: it keeps the row's content. NULL:
- * the value is not one. */
+/* placement_new() and instance_new() decode a row that came from the state, and keep a reference to its content.
+ * They return NULL if it is malformed. */
 struct placement *placement_new(const struct row *row);
 void placement_free(struct placement *p);
-/* *ret_service: whose it says it is; the caller sets i->service. */
+/* Sets *ret_service to the service id in the row. The caller sets the `service` field. */
 struct instance *instance_new(const struct row *row, struct ulid *ret_service);
 void instance_free(struct instance *i);
 const struct ulid *instance_node(const struct instance *i);
 const struct ulid *instance_id(const struct instance *i);
 const struct ulid *instance_spec(const struct instance *i);
 struct slot instance_slot(const struct instance *i);
-/* All that its host says of it; lists in mem, the rest is readable as long as the instance. */
+/* Decodes the whole row into `mem`. Strings are borrowed, and valid as long as the instance. */
 const struct instance_row *instance_says(const struct instance *i, struct arena *mem);
 
-/* Lists of instances: of one service in order of slot and id, and of all in order of the hash of their rows' keys, in
- * which a joiner's rows come and single ones are found soonest. */
+/* The orders of instance lists. One service's instances are sorted by slot and id. The global list is sorted by key
+ * hash: a joining host receives rows in that order, and it makes single lookups fastest. */
 extern const struct sorted_list_rule instances_by_slot, instances_by_hash;
 struct sorted_list_place instances_place(const struct sorted_list *all, const struct instance *i);
-/* The first instance of a slot, if there is one, stands here. */
+/* Returns the position of the slot's first instance, if it has one. */
 struct sorted_list_place instances_of_slot(const struct sorted_list *all, const struct slot *slot);
 bool instance_is_of(const struct instance *i, const struct slot *slot);
-/* NULL: there is none. *ret: where it stands, or would. */
+/* Returns NULL if there is no such instance. Sets *ret to its position or insertion point. */
 struct instance *instances_find(const struct sorted_list *all, const struct ulid *node,
                                 const struct ulid *id, struct sorted_list_place *ret);
 
-/* for each instance `i` (a variable of the caller's) of such a list */
+/* Iterates over an instance list. `i` is the caller's variable. */
 #define INSTANCES_FOREACH(i, list)                                                                 \
     for (struct sorted_list_place place_of_##i = {0};                                              \
          ((i) = sorted_list_at((list), place_of_##i)) != NULL;                                     \
          place_of_##i = sorted_list_next((list), place_of_##i))
 
-/* By its row alone: it has a process (whether its host lives is another question). */
+/* Returns whether an instance in this state has a process, regardless of whether its host is alive. */
 bool instance_state_runs(enum instance_state state);
 
 #endif

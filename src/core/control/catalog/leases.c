@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-#define NAME_ID_MARK 0xff /* as the first byte of an id: a time that no clock will show */
+#define NAME_ID_MARK 0xff /* first byte of an id; no real ULID has such a timestamp */
 
 static void drop(struct leases *l, struct lease_known *one)
 {
@@ -27,7 +27,7 @@ static struct lease_known *find(const struct leases *l, struct lease_known *key)
     return TREE_FIND(lease_tree, (struct lease_tree *)(uintptr_t)&l->tree, key);
 }
 
-/* Whoever has it goes on having it. */
+/* Returns whether the holder is unchanged. */
 static bool is_renewed(const struct lease_row *before, const struct lease_row *now)
 {
     return !before->ended && !now->ended && ulid_equal(&before->node, &now->node) &&

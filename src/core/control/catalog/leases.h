@@ -10,7 +10,7 @@
 #include "lib/base/time.h"
 #include "lib/base/tree.h"
 
-#define LEASE_DRIFT 32 /* clocks differ by less than one part in so many */
+#define LEASE_DRIFT 32 /* clock rates are assumed to differ by less than 1 part in LEASE_DRIFT */
 
 struct row;
 
@@ -32,24 +32,24 @@ static inline int lease_known_compare(const struct lease_known *a, const struct 
 TREE_HEAD(lease_tree, lease_known);
 TREE_FUNCTIONS(lease_tree, lease_known, by_slot, lease_known_compare)
 
-struct leases { /* a zeroed one is valid and empty */
+struct leases { /* zero-initialize before use */
     struct lease_tree tree;
-    kith_time expiry_us; /* no lease expires earlier; 0: none will */
+    kith_time expiry_us; /* lower bound of the next expiry; 0 if there is none */
 };
 
 void leases_deinit(struct leases *l);
-/* A row of table lease, as it is now. True: another host has renewed what it had, and nothing follows from that: who
- * waits for the lease's end sees then that it is later. */
+/* Applies a row of table lease. Returns true if another host only renewed its lease. That needs no reaction: code
+ * that waits for the expiry finds the new time when it wakes. */
 bool leases_row(struct leases *l, const struct ulid *self, const struct row *row, kith_time now_us);
-/* Stands for a service's name in the keys of the table. No service has such an id. */
+/* Returns the id that represents a service name in the table's keys. It never equals a service's id. */
 struct ulid leases_name_id(struct bytes name);
 bool leases_is_name_id(const struct ulid *id);
 /* Lowers expiry_us to `at_us`, unless that is 0. */
 void leases_expect_expiry(struct leases *l, kith_time at_us);
-/* NULL: nobody ever had it. */
+/* Returns NULL if the lease has no row. */
 const struct lease_known *leases_find(const struct leases *l, const struct ulid *service,
                                       const struct slot *slot);
-/* When all that ran by it has surely ended; 0: it has. */
+/* Returns when everything that ran under the lease has certainly stopped, or 0 if the lease is NULL or released. */
 kith_time lease_over_us(const struct lease_known *lease);
 
 #endif

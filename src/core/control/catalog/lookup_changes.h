@@ -35,21 +35,21 @@ TREE_HEAD(changed_members, changed_member);
 TREE_FUNCTIONS(changed_names, changed_name, by_name, changed_name_compare)
 TREE_FUNCTIONS(changed_members, changed_member, by_id, changed_member_compare)
 
-struct lookup_changes { /* a zeroed one is valid and off */
-    bool on;            /* this host has applications that read */
-    uint64_t
-        round; /* counts up as names are told: whoever knows that a name is waiting need not say it again */
+struct lookup_changes { /* all zeros is valid, and disabled */
+    bool on;            /* this host publishes lookups */
+    /* Incremented when names are published, so callers can queue a name once per round. */
+    uint64_t round;
     struct changed_names names;
     struct changed_members members;
 };
 
 void lookup_changes_deinit(struct lookup_changes *l);
-/* Something about the service that is, or was, of this name has changed. May be given NULL. */
+/* Queues a current or previous service name as changed. `l` may be NULL. */
 void lookup_changes_service(struct lookup_changes *l, struct bytes name);
-/* So has something about the member. */
+/* Queues a member as changed. */
 void lookup_changes_member(struct lookup_changes *l, const struct ulid *id);
 
-/* They are told. */
+/* Remove and free an entry after it has been published. */
 void lookup_changes_drop_name(struct lookup_changes *l, struct changed_name *n);
 void lookup_changes_drop_member(struct lookup_changes *l, struct changed_member *m);
 bool lookup_changes_empty(const struct lookup_changes *l);

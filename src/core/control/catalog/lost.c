@@ -45,7 +45,7 @@ static bool same_address(const struct member *a, const struct member *b)
     return uri.len && b && b->row && bytes_equal(uri, member_uri_of_way(b, ADDR_ROLE_PROBE, 0));
 }
 
-/* Machines are often replaced under their old address. */
+/* Marks the lost hosts whose address the live member `m` has. A replacement machine often reuses the old address. */
 static void look_at_successor(struct lost *l, const struct members *members, const struct member *m)
 {
     if (!m || m->state != MEMBER_STATE_ALIVE)
@@ -70,7 +70,7 @@ static void add_host(struct lost *l, const struct ulid *id, kith_time lost_us)
     l->hosts[l->hosts_n++] = (struct lost_host){.id = *id, .lost_us = lost_us};
 }
 
-/* Dead, and it may come back: whoever left, or was forgotten, is not missed. */
+/* Returns whether the member is dead and may return. Members that left or were forgotten do not count. */
 static bool is_missed(const struct member *m)
 {
     return m && m->state == MEMBER_STATE_DEAD && !m->forgotten;
@@ -85,7 +85,8 @@ void lost_member(struct lost *l, const struct members *members, const struct uli
     if (missed && k == l->hosts_n) {
         add_host(l, node, now_us);
         l->hosts[k].fresh = true;
-        look_at_all(l, members); /* the other one may have come before this was missed */
+        /* The replacement may have joined before this host was declared dead. */
+        look_at_all(l, members);
     } else if (!missed && k < l->hosts_n) {
         const struct member *m = members_get(members, node);
 
@@ -115,7 +116,7 @@ bool lost_settled(struct lost *l, kith_time now_us, kith_time *at_us, struct uli
     return false;
 }
 
-/* By the clock of whoever wrote the verdict; one that is ahead makes it now. */
+/* Uses the clock of the host that wrote the verdict. A time in the future is treated as now. */
 static kith_time lost_when(const struct turn *t, const struct ulid *node)
 {
     const struct row *row = state_get(t->state, TABLE_ID_VERDICT, ulid_bytes(node));
@@ -160,7 +161,7 @@ static struct knock *add_knock(struct lost *l, const struct ulid *node, uint16_t
     return k;
 }
 
-/* Host and port of a URI such as tcp://10.0.0.1:5488 or ws://[::1]:80/x. False: it has none. */
+/* Parses the host and port of a URI such as tcp://10.0.0.1:5488 or ws://[::1]:80/x. Returns false if it has none. */
 static bool uri_port(struct bytes uri, struct bytes *ret_addr, uint16_t *ret_port)
 {
     const char *text = (const char *)uri.data, *end = text + uri.len;
@@ -219,11 +220,10 @@ enum answer lost_ask(struct lost *l, struct turn *t, const struct member *host, 
         k = add_knock(l, &host->id, port);
     k->wanted_us = t->now_us;
     if (!k->number && t->now_us >= k->asked_us + 2 * LOST_AGAIN)
-        k->answer =
-            ANSWER_AWAITED; /* nobody wanted to know for a while, and it may be another by now */
+        k->answer = ANSWER_AWAITED; /* the result was not queried for a while, and is stale */
     if (!k->number && (k->answer == ANSWER_AWAITED || t->now_us >= k->asked_us + LOST_AGAIN))
         knock(l, t, k, addr, at_port);
-    /* An answer that never comes, since the shell was busy, is silence. */
+    /* If the daemon was too busy to deliver a result, treat the probe as unanswered. */
     if (k->number && t->now_us >= k->asked_us + 2 * LOST_AGAIN) {
         k->number = 0;
         k->answer = ANSWER_SILENCE;
@@ -322,7 +322,7 @@ bool lost_is_fresh(const struct lost *l, const struct ulid *host)
     return h && h->fresh;
 }
 
-/* ---- the larger part ---- */
+/* ---- partition size ---- */
 
 size_t lost_since(const struct lost *l, kith_time since_us)
 {

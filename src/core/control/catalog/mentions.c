@@ -4,7 +4,7 @@
 #include "lib/base/mem.h"
 #include "lib/graph/graph_query.h"
 
-/* Returns how many there are then. */
+/* Adds a name unless it is a duplicate. Returns the new count. */
 static uint16_t mention_add(struct mention *list, uint16_t count, struct service *s,
                             struct bytes name)
 {
@@ -47,7 +47,7 @@ void mentions_clear(struct catalog *c, struct service *s)
     s->mentions_n = s->rules_n = 0;
 }
 
-/* A node stays while an edge leads to it: the rows of its service may come after its name, in any order. */
+/* A graph node stays while an edge leads to it, because a service's rows may arrive after its name, in any order. */
 static void drop_if_alone(struct catalog *c, const struct ulid *id, struct arena *mem)
 {
     const struct service *s = catalog_get(c, id);
@@ -64,7 +64,7 @@ void mentions_edges(struct catalog *c, const struct service *s)
     struct row spec = {0};
     size_t count = 0;
 
-    for (uint32_t k = 1; states && k < s->mentions_n; k++) { /* its needs */
+    for (uint32_t k = 1; states && k < s->mentions_n; k++) { /* index 0 is its own name */
         if (names_find(&c->names, s->mentions[k].name, &to[count]) &&
             !ulid_equal(&to[count], &s->id))
             count++;
@@ -87,7 +87,7 @@ void mentions_edges(struct catalog *c, const struct service *s)
 
 static const struct mention *first_in(const struct mention_tree *tree, struct bytes name)
 {
-    struct service before_all = {0}; /* a key: of no id */
+    struct service before_all = {0}; /* the zero id sorts first */
     struct mention first = {.name = name, .service = &before_all};
     const struct mention *m =
         TREE_FROM(mention_tree, (struct mention_tree *)(uintptr_t)tree, &first);
@@ -126,7 +126,7 @@ bool mentions_relate(const struct catalog *c, const struct service *s)
 {
     const struct mention *m = mentions_first(c, s->row.name);
 
-    /* One that was renamed may be needed by a former name. */
+    /* Another service may depend on a renamed service by a previous name. */
     if (s->mentions_n > 1 || names_next_former(c, &s->id, &(struct bytes){0}))
         return true;
     return m && (m->service != s || mentions_next(m));

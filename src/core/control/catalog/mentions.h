@@ -6,24 +6,26 @@
  */
 #include "core/control/catalog/catalog.h"
 
-/* Its name, needs and rules, which are views into its rows: they are taken out before these change. */
+/* mentions_set() builds a service's mentions, mentions_put() indexes them, and mentions_clear() removes them. They
+ * borrow from the service's rows, so clear them before those change. */
 void mentions_set(struct service *s, const struct service_spec *spec);
 void mentions_put(struct catalog *c, struct service *s);
 void mentions_clear(struct catalog *c, struct service *s);
 
-/* Puts the edges to those that it needs, as far as they exist, into the graph. */
+/* Updates the graph edges from the service to its existing dependencies. */
 void mentions_edges(struct catalog *c, const struct service *s);
 
-/* Those of one name, in order of service; NULL at the end. */
+/* Iterate over the mentions of one name, by service id. Return NULL at the end. */
 const struct mention *mentions_first(const struct catalog *c, struct bytes name);
 const struct mention *mentions_next(const struct mention *m);
 
-/* The same of rules; and the rules about all names, in order of those. */
+/* mentions_first_rule() does the same for affinity rules. mentions_all_rules() and mentions_after() iterate over the
+ * rules for all names, by name. */
 const struct mention *mentions_first_rule(const struct catalog *c, struct bytes name);
 const struct mention *mentions_all_rules(const struct catalog *c);
 const struct mention *mentions_after(const struct mention *m);
 
-/* It needs others, or others need it. */
+/* Returns whether the service has dependencies, or may be a dependency of another service. */
 bool mentions_relate(const struct catalog *c, const struct service *s);
 
 #endif

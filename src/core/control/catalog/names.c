@@ -11,7 +11,8 @@ static int compare_name(const void *element, const void *key)
 
 static const struct sorted_list_rule by_name = {.compare = compare_name};
 
-/* Which service a name's row names. It is asked for at every turn, so what kithd writes is read without the codec. */
+/* Extracts the service id from a name row. This is a hot path, so the encoding that kithd writes is parsed without
+ * the codec. */
 static bool read_name(struct bytes value, struct ulid *ret)
 {
     static const uint8_t head[] = {0x81, 0x01, 0xc4, sizeof(ret->b)}; /* {1: 16 bytes} */
@@ -19,7 +20,7 @@ static bool read_name(struct bytes value, struct ulid *ret)
     struct arena mem = {0};
     struct wire_error err;
 
-    /* With `renamed` it is a map of two, which begins in the same way. */
+    /* With `renamed` the map has two entries, and otherwise starts the same. */
     if (value.len >= sizeof(head) + sizeof(ret->b) &&
         (value.data[0] == 0x81 || value.data[0] == 0x82) &&
         memcmp(value.data + 1, head + 1, sizeof(head) - 1) == 0) {
@@ -34,7 +35,7 @@ static bool read_name(struct bytes value, struct ulid *ret)
     return good;
 }
 
-/* The name's place in the list, and the row that is there. */
+/* Returns the name's row or NULL, and sets *ret to its position or insertion point. */
 static struct content *name_at(const struct sorted_list *names, struct bytes name,
                                struct sorted_list_place *ret)
 {

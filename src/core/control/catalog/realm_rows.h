@@ -15,33 +15,33 @@ struct realm {
     struct realm_row row;
 };
 
-/* For each, in order of name: `*row` is zeroed before the first. All of *ret is in mem. */
+/* Iterates over the realms by name. Start with a zeroed *row. *ret is allocated in `mem`. */
 bool realm_rows_next(const struct state *state, struct row *row, struct realm *ret,
                      struct arena *mem);
 bool realm_rows_find(const struct state *state, struct bytes name, struct realm *ret,
                      struct arena *mem);
 
-/* What a drill calls its services and keys (core/control/commands/drill.h). */
+/* The name prefixes of the services and keys of a failover test (core/control/commands/drill.h). */
 #define REALM_DRILL_SERVICES "drill-"
 #define REALM_DRILL_KEYS     "drill/"
 
-/* One of its services; and one that runs in a drill in the place of one. */
+/* Return whether the service belongs to the realm, and whether it is a failover test's copy of such a service. */
 bool realm_has(const struct realm_row *r, struct bytes service);
 bool realm_drills(const struct realm_row *r, struct bytes service);
-/* One of its roles. What callers without a token and other clusters may do is for each cluster to say: `anonymous` and
- * `bridge:NAME` are none. */
+/* Returns whether the role belongs to the realm. `anonymous` and `bridge:NAME` never do: each cluster sets its own
+ * permissions for anonymous callers and remote clusters. */
 bool realm_has_role(const struct realm_row *r, struct bytes role);
-/* Its services run in this cluster, and its keys are written here. */
+/* Returns whether the realm's services run, and its keys are writable, in this cluster. */
 bool realm_is_here(const struct realm_row *r);
-/* The realm that a service rests for; false: it does not. */
+/* Finds a realm that contains the service and is not active here. Returns false if there is none. */
 bool realm_rows_rest(const struct state *state, struct bytes service, struct realm *ret,
                      struct arena *mem);
-/* Likewise a role, which is not to be changed here. */
+/* The same for a role, which must then not be changed here. */
 bool realm_rows_rest_role(const struct state *state, struct bytes role, struct realm *ret,
                           struct arena *mem);
-/* What is added to the fencing numbers of a service. */
+/* Returns the offset that is added to the service's fencing tokens. */
 uint64_t realm_rows_fence(const struct state *state, struct bytes service);
-/* Likewise a key, or with `tree` any key that begins so. */
+/* Finds a realm that is not active here and contains the key or, with `tree`, any key with that prefix. */
 bool realm_rows_rest_key(const struct state *state, struct bytes key, bool tree, struct realm *ret,
                          struct arena *mem);
 

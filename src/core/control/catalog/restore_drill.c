@@ -7,7 +7,7 @@
 
 #define ORIGIN_KEY "kith.restore-drill"
 #define NAME_MARK  "-drill-"
-#define SHORTENED  60 /* a name that stack_full_name() has shortened is at least so long */
+#define SHORTENED  60 /* minimum length of a name that stack_full_name() has shortened */
 
 bool restore_drill_may_be(struct bytes name, struct arena *mem)
 {
@@ -71,7 +71,7 @@ static void set_mounts(struct service_spec *spec, const struct service_spec *of,
     }
 }
 
-/* The host checks a port through the container's address, so that takes a network: an internal one, for it alone. */
+/* The host checks a port at the container's address, so a service with ports gets its own internal network. */
 static void set_network(struct service_spec *spec, const struct service_spec *of, struct arena *mem)
 {
     struct port_spec *ports = arena_array(mem, of->ports_n + 1, sizeof(*ports));

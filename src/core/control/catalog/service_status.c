@@ -39,7 +39,7 @@ bool instance_runs(const struct catalog *c, const struct instance *i)
            node_lives(c, instance_node(i));
 }
 
-/* NULL: none speaks of it. */
+/* Returns the placement that names this instance, or NULL. */
 static const struct placement *placement_of(const struct instance *i)
 {
     struct slot slot = instance_slot(i);
@@ -123,12 +123,13 @@ static bool precedes(const struct instance *a, const struct instance *b)
         return healthy_a;
     int64_t ms_a = instance_started_ms(a), ms_b = instance_started_ms(b);
 
-    if (a->renews && b->renews && ms_a != ms_b) /* a third version came: the second one serves */
+    /* A third version has arrived, and the second one serves. */
+    if (a->renews && b->renews && ms_a != ms_b)
         return ms_a > ms_b;
     return ms_a != ms_b ? ms_a < ms_b : ulid_compare(instance_id(a), instance_id(b)) < 0;
 }
 
-/* The first of those that are `is`; NULL: none. */
+/* Returns the slot's best instance among those that satisfy `matches`, or NULL. */
 static const struct instance *
 first_that(const struct catalog *c, const struct service *s, const struct slot *slot,
            bool (*is)(const struct catalog *, const struct instance *))
@@ -270,7 +271,7 @@ bool service_works(const struct catalog *c, const struct service *s)
 {
     const struct service_spec *spec = service_has_spec(s) ? service_spec(c, s) : NULL;
 
-    /* In a stack, not to be restarted is the default, and says nothing about a service. */
+    /* In a stack, no restart is the default, so it does not indicate a one-shot task. */
     return spec && !spec->stack.name.len && spec->on_exit != ON_EXIT_RESTART &&
            spec->check.kind == CHECK_KIND_NONE;
 }

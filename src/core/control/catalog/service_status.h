@@ -7,82 +7,84 @@
  */
 #include "core/control/catalog/catalog.h"
 
-/* When some, but not all, instances of a needed service are healthy, that has to last this long until
- * it is taken as what there is: so that users do not start, and restart, once for each of them. */
+/* If only some instances of a dependency are healthy, the set must be stable this long before the dependency counts
+ * as ready. Otherwise its dependants would restart once for each new instance. */
 #define SERVICE_SETTLE (3 * KITH_SEC)
 
-/* Alive, or this peer itself. */
+/* True for a live member and for this host. */
 bool node_lives(const struct catalog *c, const struct ulid *node);
-/* Its daemon is away for a while, and the host answers: what is there is still to be used. */
+/* Returns whether the daemon announced a restart and its host still responds, so that its instances stay in use. */
 bool node_restarts(const struct catalog *c, const struct ulid *node);
 struct bytes node_name(const struct catalog *c, const struct ulid *node); /* "?" when unknown */
-/* The same for a sentence: "a host that was forgotten" when unknown. */
+/* Like node_name(), for use in a sentence: "a host that was forgotten" when unknown. */
 struct bytes node_called(const struct catalog *c, const struct ulid *node);
 
-/* It has a process, and its host lives. */
+/* Returns whether the instance has a process and its host is alive. */
 bool instance_runs(const struct catalog *c, const struct instance *i);
-/* It is healthy and to be used: its host lives, or only its daemon is away (that one's member row or the instance's
- * placement says so), and it is not about to end for another one of its slot. */
+/* Returns whether the instance is healthy and usable. Its host must be alive, or only the daemon is down, according
+ * to the member row or the placement. It must not be about to stop in favour of another instance of its slot. */
 bool instance_healthy(const struct catalog *c, const struct instance *i);
-/* It was healthy when its host was lost a moment ago, and is asked now whether it still answers. */
+/* Returns whether the instance was healthy when its host was lost just now, and is still being probed. */
 bool instance_may_answer(const struct catalog *c, const struct instance *i);
-/* A placement speaks of it: it is meant to be there. */
+/* Returns whether its slot's placement names this instance. */
 bool instance_placed(const struct catalog *c, const struct instance *i);
-/* When its process started, by its host's wall clock. It decodes the instance's row. */
+/* Returns the start time of its process, by its host's wall clock. Decodes the instance's row. */
 int64_t instance_started_ms(const struct instance *i);
 
-/* It ended by itself, and the specification starts it no more: nothing else has been asked for since. Its slot is
- * filled. */
+/* Returns whether the instance exited on its own and will not be restarted, with no new version or restart requested
+ * since. Its slot counts as filled. */
 bool instance_done(const struct instance *i);
-/* How many such ones it has; `well`: that ended with status 0. */
+/* Counts the placed instances that are done; with `succeeded`, only those with exit status 0. */
 uint32_t service_finished(const struct service *s, bool well);
-/* Some run of this version of a job has ended well. */
+/* Returns whether any run of the job's current version has succeeded. */
 bool service_succeeded(const struct service *s);
 
-/* The named instance answered when its host's daemon had gone, and that has not come back since. */
+/* Returns whether the placed instance responded after its host's daemon went down, and the daemon has not returned
+ * since. */
 bool placement_answers(const struct catalog *c, const struct placement *p);
 
-/* Healthy, and the one that its slot is served by: what others are told to use. That is the placed one, or while that
- * is not healthy, or where nothing checks it not up for min_up, the first of the others. So its users change over
- * once. */
+/* Returns whether the instance is healthy and is the one that clients of its slot should use. That is the placed
+ * instance. While that one is unhealthy, or has no check and has not been up for min_up, the best other instance
+ * serves, so clients switch only once. */
 bool instance_serves(const struct catalog *c, const struct instance *i);
 
-/* Of a slot's instances that run on live hosts and are not ending the one that stays when several do: what is given up
- * comes last, healthy goes before not, then whose process began first. NULL: none. */
+/* Chooses the instance to keep among those of a slot that run on live hosts and are not stopping. Those marked
+ * `given_up` rank last, then healthy ones are preferred, then the oldest process (the newest if both have `renews`).
+ * Returns NULL if there is none. */
 const struct instance *slot_first(const struct catalog *c, const struct service *s,
                                   const struct slot *slot);
 
-/* It can be looked up: known here with its specification, not removed, not an alias. Whether it is stopped or not. */
+/* Returns whether the service has its rows, is not removed and is not an alias. It may be stopped. */
 bool service_kept(const struct catalog *c, const struct service *s);
-/* It is to run: kept, and not stopped. */
+/* Returns whether the service exists and is not stopped. */
 bool service_active(const struct catalog *c, const struct service *s);
-/* `user` needs `s`, and its author may run `s`: only then does a stop of `s` wait for it. */
+/* Returns whether stopping `s` must wait for `user`: `user` depends on `s`, and its author may run `s`. */
 bool service_holds(const struct catalog *c, const struct service *user, const struct service *s);
-/* Whether a slot of it has this host. */
+/* Returns whether any slot of the service is placed on `node`. */
 bool service_is_placed_on(const struct service *s, const struct ulid *node);
 bool service_every_host(const struct service *s);
-/* Instances wanted by its count; 0 when it is not to run. */
+/* Returns the desired number of instances; 0 for a job or an inactive service. */
 uint32_t service_wanted(const struct catalog *c, const struct service *s);
 bool service_wants_slot(const struct catalog *c, const struct service *s, const struct slot *slot);
 uint32_t service_healthy(const struct catalog *c, const struct service *s);
 uint32_t service_serving(const struct catalog *c, const struct service *s);
 uint32_t service_running(const struct catalog *c, const struct service *s);
 
-/* What needs it can rely on it: all serve or have done their work, or some do and that has lasted. When time alone will
- * make it so, *ret_at_us (may be NULL) is lowered to then. */
+/* Returns whether dependants can rely on the service: all instances serve or have succeeded, or some do and that has
+ * been stable for SERVICE_SETTLE. If only time is missing, lowers *ret_at_us (may be NULL) accordingly. */
 bool service_ready(const struct catalog *c, const struct service *s, kith_time now_us,
                    kith_time *ret_at_us);
 
-/* It has to serve for those that need it: it is no work that is done once, and does not sleep until it is called. */
+/* Returns whether dependants expect the service to keep serving: it is not a job, a one-shot task or scaled to zero. */
 bool service_can_be_lost(const struct catalog *c, const struct service *s);
 
-/* `from` needs `to`, and that edge is not held out. */
+/* Returns whether `from` depends on `to`, and the edge was not excluded to break a cycle. */
 bool service_needs(const struct catalog *c, const struct service *from, const struct service *to);
 
-/* The version that was applied last, which its row says: the one that is to run, unless that is bad. */
+/* Returns the last applied version. That is the version in effect, unless it is marked bad. */
 struct ulid service_applied(const struct service *s);
 
-/* What it is for is there when it has ended, not while it runs: a migration, say. */
+/* Returns whether the service is a task that is complete when it exits, such as a migration. */
 bool service_works(const struct catalog *c, const struct service *s);
 
 #endif

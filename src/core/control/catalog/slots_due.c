@@ -35,7 +35,7 @@ static void set(uint64_t *bits, uint32_t slot)
 
 void slots_due_row(struct slots_due *d, const struct slot *slot)
 {
-    uint32_t number = slot_number(slot); /* UINT32_MAX for a host's */
+    uint32_t number = slot_number(slot); /* UINT32_MAX for a host slot */
 
     if (d && number < d->n)
         set(d->changed, number);

@@ -25,10 +25,11 @@ bool spec_same_process(const struct service_spec *a, const struct service_spec *
 {
     struct service_spec one = *a, other = *b;
 
-    one.stop = stopping_policy(a); /* writing out a default is no change */
+    one.stop = stopping_policy(a); /* an explicit default is not a change */
     other.stop = stopping_policy(b);
+    /* The bus key is derived from the name. */
     return same_at_start(&service_spec_struct, &one, &other) &&
-           (!a->bus.uses || bytes_equal(a->name, b->name)) && /* its bus key is made for the name */
+           (!a->bus.uses || bytes_equal(a->name, b->name)) &&
            (a->partition == PARTITION_QUORUM) == (b->partition == PARTITION_QUORUM);
 }
 

@@ -7,12 +7,12 @@
 #include "core/state/state.h"
 #include "core/wire/gen/service.h"
 
-/* Both start the same process: they differ only in what a running one need not be restarted for. */
+/* Returns whether both start the same process, so that they differ only in fields that need no restart. */
 bool spec_same_process(const struct service_spec *a, const struct service_spec *b);
 bool spec_same_check(const struct service_spec *of, const struct service_spec *with);
 
-/* Of the versions that lead to this one, the first since which the process is the same; with `checks` the check, too.
- * Bad ones are passed over. It may be this one itself. */
+/* Walks back from this version, skipping bad ones, while the process is the same and, with `checks`, the health
+ * checks too. Returns the oldest such version, which may be this one. */
 struct ulid version_first_alike(const struct state *state, const struct ulid *service,
                                 const struct ulid *spec, bool checks);
 

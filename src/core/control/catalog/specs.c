@@ -5,11 +5,11 @@
 #include "lib/base/variables.h"
 
 #define SLOTS_FIRST 64u
-#define KEPT_MAX    65536u /* bytes that are kept from step to step */
+#define KEPT_MAX    65536u /* cached bytes that survive from one step to the next */
 
 struct decoded {
-    const struct content *of;        /* NULL: the slot is free */
-    const struct service_spec *spec; /* NULL: it is to be decoded */
+    const struct content *of;        /* NULL if the slot is free */
+    const struct service_spec *spec; /* NULL if not decoded yet */
 };
 
 struct specs {
@@ -30,7 +30,7 @@ void specs_free(struct specs *s)
     mem_free(s);
 }
 
-/* Its slot, or the free one that it would get. */
+/* Returns the content's slot, or the free slot where it belongs. */
 static struct decoded *find(const struct specs *s, const struct content *of)
 {
     size_t k = (size_t)((uint64_t)(uintptr_t)of * UINT64_C(0x9e3779b97f4a7c15) >> 32);
@@ -94,7 +94,8 @@ const struct service_spec *specs_get(struct specs *s, const struct content *of)
 struct content *specs_lend(struct specs *s, const struct service_spec *spec)
 {
     s->lent = spec;
-    return (struct content *)(void *)&s->lent; /* its address alone is looked at */
+    /* Never dereferenced; only the address is compared. */
+    return (struct content *)(void *)&s->lent;
 }
 
 struct sought {

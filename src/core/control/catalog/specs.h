@@ -13,29 +13,30 @@ struct specs;
 struct specs *specs_new(void);
 void specs_free(struct specs *s);
 
-/* What the row of a specification says, decoded now or before; NULL: it cannot be read. Borrowed until
- * specs_rest(), and as long as somebody holds the content. */
+/* Returns the decoded specification of a spec row, or NULL if it is malformed. Valid until specs_trim(), provided
+ * that the content stays referenced. */
 const struct service_spec *specs_get(struct specs *s, const struct content *of);
 
-/* Before a content is released, because another one may get its address. `of` may be NULL. */
+/* Call before releasing a content, because its address may be reused. `content` may be NULL. */
 void specs_forget(struct specs *s, const struct content *of);
 
-/* Between steps: frees what was decoded when it has become much. */
+/* Call between steps. Empties the cache if it has grown too large. */
 void specs_rest(struct specs *s);
 
-/* The same without keeping it: in `mem` and the content. */
+/* Like specs_get(), without caching. The result borrows from `mem` and the content. */
 const struct service_spec *specs_decode(const struct content *of, struct arena *mem);
 
-/* Whether its program, environment or check has ${VARIABLE} or ${VARIABLE.ARG}. */
+/* Returns whether the specification uses ${VARIABLE} or ${VARIABLE.ARG} in any field that expands variables. */
 bool spec_uses(const struct service_spec *spec, const char *variable);
-/* Whether it has this very ${VARIABLE.ARG}. */
+/* Returns whether it uses exactly ${VARIABLE.ARG}. */
 bool spec_uses_of(const struct service_spec *spec, const char *variable, struct bytes arg);
 
-/* For a service that is only thought of: what stands for this specification until the next one is lent, or NULL. */
+/* For a hypothetical service without a row: returns a placeholder content for which specs_get() yields `spec`, until
+ * the next call. `spec` may be NULL. */
 struct content *specs_lend(struct specs *s, const struct service_spec *spec);
 
-/* The name that its instances run under and their data lie under, which a service with data keeps when it is
- * renamed. */
+/* Returns the name under which the service's instances run and store their data. A service with data keeps this name
+ * when it is renamed. */
 static inline struct bytes spec_data_dir(const struct service_spec *spec)
 {
     return spec->folder.len ? spec->folder : spec->name;

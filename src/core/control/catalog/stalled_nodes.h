@@ -8,17 +8,19 @@
 #include "core/state/loads.h"
 #include "core/state/members.h"
 
-#define STILLS_MAX 16 /* more are not told from the rest */
+#define STILLS_MAX 16 /* further stalled hosts are treated as healthy */
 
-struct stills { /* a zeroed one is valid: there are none */
+struct stills { /* zero-initialize before use */
     struct ulid nodes[STILLS_MAX];
     uint32_t n;
 };
 
-/* False also where nobody else could decide: all that live are so. */
+/* Returns whether the host is stalled. Returns false if all live hosts are, since then none could decide in its
+ * place. */
 bool stills_have(const struct stills *s, const struct members *members, const struct ulid *node);
 
-/* By what hosts say now. True: *ret came to them, or went; call it until it is false. */
+/* Updates the set from the current load reports. Returns true for each host *ret that was added or removed; call it
+ * until it returns false. */
 bool stills_look(struct stills *s, const struct members *members, const struct loads *loads,
                  kith_time now_us, struct ulid *ret);
 

@@ -7,13 +7,14 @@
 #include "core/control/catalog/service_status.h"
 #include "lib/base/time.h"
 
-#define STOPPING_GRACE (10 * KITH_SEC) /* where the specification says nothing */
-#define STOPPING_AFTER (1 * KITH_SEC)  /* likewise */
+#define STOPPING_GRACE (10 * KITH_SEC) /* default grace period */
+#define STOPPING_AFTER (1 * KITH_SEC)  /* default for `stop.after` */
 
-/* As the specification says, or by the defaults. */
+/* Returns the specification's stop policy with defaults applied. */
 struct stop_policy stopping_policy(const struct service_spec *spec);
 
-/* One of this slot that is ending, and runs what the service is to run. NULL: none. */
+/* Returns a stopping instance of this slot that runs the version in effect on a live host and is not `given_up`, or
+ * NULL. */
 const struct instance *stopping_find(const struct catalog *c, const struct service *s,
                                      const struct slot *slot);
 

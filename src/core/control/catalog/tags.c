@@ -55,13 +55,13 @@ uint32_t tags_liked(const struct member *host, const struct service_spec *spec)
 }
 
 #define DECIMALS 6
-#define COST_MAX INT64_C(1000000000000) /* a million */
+#define COST_MAX INT64_C(1000000000000) /* a cost of one million */
 
 int64_t tags_cost(const struct member *host)
 {
     struct bytes text = tags_value(host, bytes_str("cost"));
     int64_t ret = 0;
-    int decimals = -1; /* no point yet */
+    int decimals = -1; /* no decimal point seen yet */
 
     for (size_t k = 0; k < text.len; k++) {
         uint8_t ch = text.data[k];

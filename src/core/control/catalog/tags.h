@@ -5,15 +5,15 @@
 #include "core/wire/gen/service.h"
 
 bool tags_are_said(const struct service_spec *spec);
-/* It has all that are required. */
+/* Returns whether the host has all required tags and can run the image. */
 bool tags_allow(const struct member *host, const struct service_spec *spec);
-/* A part of that: the host executes an architecture of the image, as far as both are known. */
+/* Returns whether the host can execute one of the image's architectures. True if either is unknown. */
 bool tags_allow_image(const struct member *host, const struct service_spec *spec);
-/* How many of the preferred ones it has. */
+/* Counts the preferred tags that the host has. */
 uint32_t tags_liked(const struct member *host, const struct service_spec *spec);
-/* The number in its tag `cost`, in millionths; INT64_MAX: it has none, or that is no number. */
+/* Returns the host's `cost` tag in millionths, or INT64_MAX if it is missing or invalid. */
 int64_t tags_cost(const struct member *host);
-/* Empty: it has none of that name. */
+/* Returns an empty value if the host has no such tag. */
 struct bytes tags_value(const struct member *host, struct bytes name);
 
 #endif

@@ -6,7 +6,7 @@
 
 #define TELEMETRY_KEY "telemetry" /* in table cluster */
 
-/* In mem; zeroed if there are none. */
+/* Decodes the settings into `mem`. Returns zeros if there are none. */
 struct telemetry_settings telemetry_rows_settings(const struct state *state, struct arena *mem);
 bool telemetry_rows_use_secret(const struct state *state, struct bytes secret);
 

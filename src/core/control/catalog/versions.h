@@ -7,46 +7,46 @@
 #include "core/state/state.h"
 #include "core/wire/gen/service.h"
 
-/* What was decided about one; false: nothing yet. Texts in `mem`. */
+/* Reads the verdict on a version. Returns false if there is none yet. *ret borrows from the state and `mem`. */
 bool version_verdict(const struct state *state, const struct ulid *service, const struct ulid *spec,
                      struct version_row *ret, struct arena *mem);
-/* The instance for which a version was rolled back. Its log outlasts its row. */
+/* The instance whose failure caused a rollback. Its log outlasts its row. */
 struct failed_instance {
     struct ulid id, node, service;
 };
 
-/* By its id as text. False: no version names it. */
+/* `id` is an instance id as text. Returns false if no verdict names it. */
 bool version_find_failed(const struct state *state, struct bytes id, struct failed_instance *ret);
-/* The newest that is older than this one and not bad; false: there is none. */
+/* Finds the newest older version that is not bad. Returns false if there is none. */
 bool version_before(const struct state *state, const struct ulid *service, const struct ulid *spec,
                     struct ulid *ret);
-/* Which is to run when `applied` was applied last: that one, unless it is bad and there is one before it. */
+/* Returns the version to run: `applied`, unless it is bad and version_before() finds another. */
 struct ulid version_in_effect(const struct state *state, const struct ulid *service,
                               const struct ulid *applied);
 
-/* What it says; NULL: not here. In `mem`. */
+/* Decodes a version's specification into `mem`. Returns NULL if it is not available. */
 const struct service_spec *version_spec(const struct state *state, const struct ulid *service,
                                         const struct ulid *spec, struct arena *mem);
 
-/* The command that wrote it; zero: not known here. */
+/* Returns the command that wrote a version, or zero if unknown. */
 struct ulid version_command(const struct state *state, const struct ulid *service,
                             const struct ulid *spec);
-/* The snapshot that a rollback has given it; zero: none. */
+/* Returns the snapshot that a rollback attached to a version, or zero. */
 struct ulid version_snapshot(const struct state *state, const struct ulid *service,
                              const struct ulid *spec);
 
-/* The last change of a service's row or count. Its command is what people call the version of the service. */
+/* The last change of a service's row or count. Users know its command id as the service's version. */
 struct last_change {
-    struct ulid command; /* zero: none, or the rows are deleted */
+    struct ulid command; /* zero if there is none, or the rows are deleted */
     uint64_t stamp;
 };
 
 struct last_change version_last_change(const struct state *state, const struct ulid *service);
 
-/* By the wall clock of who applied it; 0: it is not known here. */
+/* Returns when a version was applied, by the wall clock of the host that wrote it, or 0 if unknown. */
 kith_time version_applied_us(const struct state *state, const struct ulid *service,
                              const struct ulid *spec);
-/* "the version of 2026-12-24 03:00:00 UTC": when it was applied. */
+/* Describes a version by when it was applied: "the version of 2026-12-24 03:00:00 UTC". */
 void version_tell(struct buf *out, const struct state *state, const struct ulid *service,
                   const struct ulid *spec);
 

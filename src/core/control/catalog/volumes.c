@@ -164,7 +164,7 @@ static bool has_set(const struct volume *v, const struct ulid *set)
                                   (volume_is_converting(v) && ulid_equal(&v->next_set, set)));
 }
 
-/* With those that are about to join it, so that the set does not move meanwhile. */
+/* Includes the volumes that are about to join the set, so that it does not move meanwhile. */
 static void add_copy_set(struct volume_group *group, const struct volumes *all, struct bytes name)
 {
     const struct volume *v = all->pooled ? volumes_find(all, name) : NULL;

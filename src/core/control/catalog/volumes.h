@@ -22,30 +22,30 @@
 struct catalog;
 struct service;
 
-struct volumes {     /* a zeroed one is valid and empty */
-    uint64_t number; /* of the decision */
+struct volumes {     /* zero-initialize before use */
+    uint64_t number; /* sequence number of the decision row */
     const struct volume *items;
     uint32_t count;
-    uint32_t pooled; /* of them are in a copy set, or are about to be (copy_rows.h) */
-    /* For each that is a service's data directory (storage/directory_volumes.h), a mount that stands for it. */
+    uint32_t pooled; /* number of volumes in, or about to join, a copy set (copy_rows.h) */
+    /* A synthetic mount for each volume that is a service's data directory (storage/directory_volumes.h). */
     const struct mount_spec *directories;
     uint32_t directories_n;
     struct arena mem;
 };
 
 void volumes_deinit(struct volumes *all);
-/* Reads the row again. False: there is none, and nothing has changed. */
+/* Reloads the row. Returns false, leaving *all unchanged, if it is missing or malformed. */
 bool volumes_load(struct volumes *all, const struct state *state);
 
-/* The one that mounts get by this name, so none that is being removed. NULL: there is none. */
+/* Finds a volume by name, ignoring those being removed. Returns NULL if there is none. */
 const struct volume *volumes_find(const struct volumes *all, struct bytes name);
 
 const struct volume *volumes_get(const struct volumes *all, const struct ulid *id);
 
-/* Whether this host has a copy to delete. */
+/* Returns whether `node` has a leftover copy to delete. */
 bool volume_is_left_on(const struct volume *v, const struct ulid *node);
 
-/* Its home, or the one that it is to have. */
+/* Returns the volume's target host if it has one, or else its home. */
 static inline const struct ulid *volume_destination(const struct volume *v)
 {
     return ulid_is_zero(&v->target) ? &v->home : &v->target;
@@ -91,29 +91,29 @@ static inline bool spec_uses_volumes(const struct volumes *all, const struct ser
     return volumes_next_use(all, spec, NULL) != NULL;
 }
 
-/* Also if that is the name of its data directory. */
+/* Also true if `name` is the volume name of its data directory. */
 bool spec_mounts_volume(const struct service_spec *spec, struct bytes name);
 
-/* Whether it asks for copies or snapshots, and has a data directory that they have to cover. */
+/* Returns whether the service requests copies or snapshots, and has a data directory that they must cover. */
 bool spec_pools_directory(const struct service_spec *spec);
-/* In mem. */
+/* Returns the volume name for a data directory, in `mem`. */
 struct bytes volume_directory_name(struct bytes folder, struct arena *mem);
-/* NULL: its data directory is no volume. */
+/* Returns NULL if the service's data directory is not a volume. */
 const struct volume *volumes_directory_of(const struct volumes *all,
                                           const struct service_spec *spec);
 
 struct volume_group {
-    const struct service **services; /* that are not removed, in order of id */
+    const struct service **services; /* sorted by id, without removed services */
     uint32_t services_n;
-    struct bytes *names; /* of its volumes, which need not exist yet */
+    struct bytes *names; /* volume names; the volumes need not exist yet */
     uint32_t names_n;
 };
 
-/* The group of the volume with this name. In mem, and borrowed as from service_spec(). It visits every service. */
+/* Returns the group of the named volume, in `mem`. Names are borrowed as from service_spec(). Scans every service. */
 struct volume_group volumes_group(const struct catalog *c, struct bytes name, struct arena *mem);
 
-/* An existing volume that decides where this specification runs: one of its own, else one of their group. NULL:
- * none. */
+/* Returns an existing volume that determines where this specification runs: one that it uses, or else one of their
+ * group. Returns NULL if there is none. */
 const struct volume *volumes_anchor(const struct catalog *c, const struct service_spec *spec);
 
 #endif

@@ -50,7 +50,7 @@ bool voters_have(const struct catalog *c, const struct ulid *node)
             (!m->forgotten && (m->state == MEMBER_STATE_ALIVE || m->state == MEMBER_STATE_DEAD)));
 }
 
-/* ---- all of them ---- */
+/* ---- quorum ---- */
 
 static bool has_left(const struct catalog *c, const struct ulid *node)
 {
@@ -59,7 +59,7 @@ static bool has_left(const struct catalog *c, const struct ulid *node)
     return m && m->state == MEMBER_STATE_LEFT && !ulid_equal(node, &c->self);
 }
 
-/* Every listed voter counts towards the size of a majority, whatever became of it. *at is 0 at first. */
+/* Every listed voter counts towards the size of a majority, whatever its state. Start with *at = 0. */
 static const struct ulid *next_of_set(const struct catalog *c, uint32_t *at)
 {
     while (PLANTED(PLANT_LEAVER_UNCOUNTED) && *at < c->voters.n &&
@@ -104,9 +104,9 @@ struct quorum quorum_of(const struct catalog *c)
     return q;
 }
 
-/* -- for people -- */
+/* -- messages -- */
 
-#define NAMED_MAX 8u /* of each; that there are more shows by their number */
+#define NAMED_MAX 8u /* names per list; the rest are only counted */
 
 static void say_those(struct buf *out, const struct catalog *c, bool live, const char *before)
 {

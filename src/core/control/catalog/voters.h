@@ -21,32 +21,32 @@ struct catalog;
 struct member;
 struct row;
 
-struct voter_score {    /* of a member in the election of who decides (placement/place.c) */
-    struct ulid elects; /* for what; zero: it is not known */
+struct voter_score { /* a member's cached score in the coordinator election (placement/place.c) */
+    struct ulid elects; /* the id that the election is for; zero if nothing is cached */
     uint64_t score;
-    uint32_t weight; /* it was worked out by */
+    uint32_t weight; /* the weight that the score was computed with */
 };
 
-struct voters {      /* a zeroed one is valid: there is no set */
-    uint64_t stamp;  /* of its row: its version, which tells it from all others. 0: there is none */
-    uint64_t number; /* how many there were, for people */
+struct voters {      /* all zeros means that there is no set */
+    uint64_t stamp;  /* version of its row, which identifies the set; 0 if there is none */
+    uint64_t number; /* sequence number of the set, for display */
     struct voter list[VOTERS_MAX];
     uint32_t n;
-    struct voter_score
-        scores[VOTERS_MAX]; /* of those in the list; noted since it is asked with each decision */
-    const struct first_start *first_start; /* borrowed; NULL: over */
+    /* Parallel to `list`; cached because every decision needs them. */
+    struct voter_score scores[VOTERS_MAX];
+    const struct first_start *first_start; /* borrowed; NULL means FIRST_START_OVER */
 };
 
-/* A row as it is now; of other tables than voters it is passed over. */
+/* Applies the voter set's row, and ignores all other rows. */
 void voters_row(struct voters *v, const struct row *row);
-/* The place in the set; voters.n: it is not in it. */
+/* Returns the node's index in the set, or v->n if it is not listed. */
 uint32_t voters_find(const struct voters *v, const struct ulid *node);
 /* FIRST_START_OVER once there is a set. */
 enum first_start_stage voters_stage(const struct catalog *c);
-/* Whether it can vote. */
+/* Returns whether the node can vote. */
 bool voters_have(const struct catalog *c, const struct ulid *node);
 
-struct quorum { /* votes there are, and those of hosts that live, as seen here */
+struct quorum { /* the number of voters, and of those alive as seen from this host */
     uint32_t known, alive;
     bool waits; /* this host started empty and may not decide yet */
 };
@@ -57,7 +57,8 @@ static inline bool quorum_lives(struct quorum q)
     return !q.waits && q.alive > q.known / 2;
 }
 
-/* Who is there, and who is not, between these texts: "2 of 5 voters are there: a, b; away: c, d, e". In mem. */
+/* Returns, in `mem`, a description of the quorum between `before` and `after`: "2 of 5 voters are alive: a, b;
+ * unreachable: c, d, e". */
 const char *quorum_say(struct arena *mem, const struct catalog *c, const char *before,
                        const char *after);
 
