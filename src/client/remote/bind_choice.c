@@ -83,7 +83,8 @@ static const char *beside(const struct bind_host *h, const char *member)
     return NULL;
 }
 
-/* An address that two hosts have is on a network inside each of them. */
+/* True if the subnet is private and each host has a distinct address in it. An address that two hosts have belongs
+ * to host-internal networks. */
 static bool is_shared(const struct bind_host *hosts, uint32_t n, const char *subnet)
 {
     for (uint32_t i = 0; i < n; i++) {

@@ -16,13 +16,13 @@ struct bind_host {
     const char *const *addresses; /* ADDRESS/BITS */
     uint32_t addresses_n;
     const char *ssh_address;
-    const char *chosen; /* given for members; NULL afterwards if no rule applies */
+    const char *chosen; /* input for members, else output; NULL if no rule applies */
 };
 
-/* Whether it is a list of addresses and CIDR ranges, separated by commas. */
+/* True for a comma-separated list of addresses and CIDR ranges. */
 bool bind_choice_ranges_ok(const char *ranges);
 
-/* `ranges` may be NULL. */
+/* Sets `chosen` for each host that has none, allocated in `mem`. `ranges` may be NULL. */
 void bind_choice(struct bind_host *hosts, uint32_t n, const char *ranges, struct arena *mem);
 
 /* Appends "address=ADDRESS/BITS" lines for this machine, without loopback, link-local and container networks. */

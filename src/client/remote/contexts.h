@@ -25,22 +25,23 @@ struct kith_context {
 
 bool contexts_name_ok(const char *name);
 
-/* FILE_ABSENT: *ret is an empty context of that name. FILE_TOO_LONG: too many hosts. Deinit it in every case. */
+/* Returns FILE_ABSENT with an empty context of that name in *ret, or FILE_TOO_LONG for too many hosts. Call
+ * contexts_deinit() in every case. */
 int contexts_load(struct kith_context *ret, const char *base, const char *name);
 void contexts_deinit(struct kith_context *c);
 
-/* Copies the address, unless the context has it. False: the context is full. */
+/* Adds a copy of the address, unless it is present. Returns false if the context is full. */
 bool contexts_add(struct kith_context *c, const char *address);
-/* Adds the address on each line of a `hosts` file, and overwrites `text`. False as above. */
+/* Adds the address on each line of a `hosts` file, and overwrites `text`. Returns false if the context is full. */
 bool contexts_parse(struct kith_context *c, char *text);
 int contexts_save(struct kith_context *c);
-/* Removes it with its keys. */
+/* Deletes the context's directory, including its keys. */
 int contexts_remove(struct kith_context *c);
 
 /* Later commands try this host first. It is only a hint, so a failure is ignored. */
 void contexts_prefer(struct kith_context *c, uint32_t index);
 
-/* Sorted. */
+/* Returns the names of all contexts, sorted. */
 const char **contexts_names(const char *base, uint32_t *ret_n, struct arena *mem);
 
 /* CONTEXTS_LOCAL if none was chosen. The name is as stored, and not checked. */

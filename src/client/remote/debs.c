@@ -69,7 +69,8 @@ static bool add(struct debs *all, const char *path, struct arena *mem, struct bu
     return true;
 }
 
-/* Returns how many it added. Packages of older releases may be there too, and are only noted in *skipped. */
+/* Returns the number of packages added. Packages of older releases may be there too, and are only reported in
+ * *skipped. */
 static size_t add_directory(struct debs *all, const char *path, struct arena *mem,
                             struct buf *skipped)
 {

@@ -1,9 +1,9 @@
 #ifndef KITH_REMOTE_DEBS_H
 #define KITH_REMOTE_DEBS_H
 /*
- * Finds the Debian package to install on a host. The places are those that the user names. Without any, they are the
- * directory `packages` beside this program, where scripts/package writes, and then this machine's installed package,
- * if this program is a part of it. The working directory is never searched: its files would run as root on the hosts.
+ * Finds the Debian package to install on a host, in the paths that the user names. The default is this machine's
+ * installed package if this program is part of it, and otherwise the directory `packages` next to this program, where
+ * scripts/package writes. The working directory is never searched: its files would run as root on the hosts.
  */
 #include "lib/base/arena.h"
 #include "lib/base/buf.h"
@@ -18,14 +18,15 @@ struct debs {
     size_t n;
 };
 
-/* A place is a file or a directory. False: one of them has no usable package, and *why says so. */
+/* Each path is a file or a directory. Returns false, with the reason in *why, if one has no usable package. */
 bool debs_find(struct debs *ret, const char *const *places, uint32_t places_n, struct arena *mem,
                struct buf *why);
 
-/* The highest version, or NULL. */
+/* Returns the highest version for the architecture, or NULL. */
 struct deb *debs_for(const struct debs *all, const char *architecture);
 
-/* Makes sure that d->path is set, using the directory `scratch`. False: *why says what failed. */
+/* Ensures that d->path is set, by repacking the installed package in the directory `scratch` if needed. Returns
+ * false with the reason in *why. */
 bool debs_file(struct deb *d, const char *scratch, struct arena *mem, struct buf *why);
 
 #endif

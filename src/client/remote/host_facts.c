@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Moves *text past the next line with this key. False: there is none. */
+/* Reads the next line with this key, and advances *text past it. Returns false if there is none. */
 static bool next_value(struct bytes *text, const char *key, struct bytes *ret)
 {
     size_t len = strlen(key);
@@ -23,7 +23,7 @@ static bool next_value(struct bytes *text, const char *key, struct bytes *ret)
     return false;
 }
 
-/* The last one counts, because a login script prints first. */
+/* The last line with the key wins, because a login script prints first. */
 static const char *value(struct bytes text, const char *key, struct arena *mem)
 {
     struct bytes found = bytes_str("");

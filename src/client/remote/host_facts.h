@@ -1,8 +1,9 @@
 #ifndef KITH_REMOTE_HOST_FACTS_H
 #define KITH_REMOTE_HOST_FACTS_H
 /*
- * What a host reports about itself: the KEY=VALUE lines of steps.sh. Other lines, such as the output of a login script,
- * are ignored. No string is NULL; what was not reported is empty.
+ * Parses the facts that a host reports about itself: the KEY=VALUE lines of steps.sh. Other lines, such as the output
+ * of a login script, are ignored. Strings are allocated in the caller's arena and are never NULL; a missing fact is
+ * empty.
  */
 #include "lib/base/arena.h"
 
@@ -28,12 +29,12 @@ struct host_state {
     const char *version,
         *build; /* of the package; the build is empty unless it is fully installed */
     bool is_configured, has_identity;
-    const char *cluster;    /* by the daemon, else by its token */
+    const char *cluster;    /* the id from the daemon, else from the join token */
     const char **addresses; /* ADDRESS/BITS */
     uint32_t addresses_n;
 
     /* From the daemon. */
-    const struct host_member *self; /* NULL: it does not respond, or has not joined */
+    const struct host_member *self; /* NULL: the daemon does not respond, or has not joined */
     int64_t uptime_ms;
     struct host_member *members;
     uint32_t members_n;
@@ -44,10 +45,10 @@ struct host_state {
 struct host_system host_facts_system(struct bytes text, struct arena *mem);
 struct host_state host_facts_state(struct bytes text, struct arena *mem);
 
-/* NULL: the host does not know it. */
+/* Returns NULL if the host's member list does not have this id. */
 const struct host_member *host_facts_member(const struct host_state *s, const char *id);
 
-/* A service that has fewer healthy instances than it wants, and fewer than before; or NULL. */
+/* Returns a service with fewer healthy instances than desired and fewer than before, or NULL. */
 const struct host_service *host_facts_degraded(const struct host_state *before,
                                                const struct host_state *now);
 

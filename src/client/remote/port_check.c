@@ -23,7 +23,7 @@
 #define TCP_PORTS    3 /* between hosts */
 #define OWN_PORTS    5 /* with HTTP and DNS */
 
-/* Distances below the port for clients. */
+/* Offsets of the daemon's ports below its client port. */
 static const uint16_t below_client[OWN_PORTS] = {4, 3, 0, 2, 1};
 
 /* ---- the host's side ---- */
@@ -31,7 +31,7 @@ static const uint16_t below_client[OWN_PORTS] = {4, 3, 0, 2, 1};
 struct other {
     const char *address;
     uint16_t client_port;
-    int fds[TCP_PORTS];    /* -1: decided */
+    int fds[TCP_PORTS];    /* -1: the connection attempt has finished */
     int errors[TCP_PORTS]; /* 0: connected */
     bool heard;
 };
@@ -146,7 +146,7 @@ static void exchange_datagrams(struct check *c)
     }
 }
 
-/* Returns whether everything is decided. */
+/* Returns true when all TCP attempts have finished and a datagram has arrived from every host. */
 static bool collect(struct check *c)
 {
     bool decided = true;

@@ -1,12 +1,12 @@
 #ifndef KITH_REMOTE_PORT_CHECK_H
 #define KITH_REMOTE_PORT_CHECK_H
 /*
- * Checks the ports between all pairs of hosts, in both directions. Each host runs `kith remote ports`. A new host
- * listens in place of its daemon. UDP is received on a raw socket, behind the firewall, because WireGuard may have the
- * port and never responds to strangers.
+ * Checks the ports between all pairs of hosts, in both directions. Each host runs `kith remote ports`. On a new host,
+ * that command listens in place of the daemon. UDP is received on a raw socket, behind the firewall, because WireGuard
+ * may hold the port and never responds to unknown peers.
  *
- * The protocol is lines. The request is JSON; the host prints a marker when it listens; an empty line starts the check;
- * the result is JSON. The host goes on listening and sending until its input closes.
+ * The protocol is line-based: the request is JSON; the host prints a marker when it listens; an empty line starts the
+ * check; the result is JSON. The host keeps listening and sending until its input closes.
  */
 #include "client/remote/ssh.h"
 
@@ -22,7 +22,7 @@ struct port_check_host {
 /* Finishes the sessions. Appends one line for each problem. */
 void port_check_run(struct port_check_host *hosts, uint32_t n, struct buf *problems);
 
-/* The host's side, on standard input and output. False: *why says what failed. */
+/* The host's side, on standard input and output. Returns false with the reason in *why. */
 bool port_check_serve(struct buf *why);
 
 #endif

@@ -17,7 +17,7 @@
 #define SEE_LOG   "See `journalctl -u kithd` there, then repeat the command."
 #define SEEDS_MAX 5
 #define POLL_MS   200
-#define STABLE_MS 2000 /* a restarted daemon must stay up so long */
+#define STABLE_MS 2000 /* minimum uptime of a restarted daemon */
 
 _Static_assert(CONTEXTS_HOSTS_MAX <= PORT_CHECK_HOSTS_MAX, "all hosts take part in the port check");
 
@@ -162,7 +162,7 @@ static const char *unhealthy(struct provision *p, const struct provision_host *h
     return before && h->state.uptime_ms < STABLE_MS ? "its daemon keeps restarting" : NULL;
 }
 
-/* It starts from the state that was read last. */
+/* The first check uses the most recently read state, without a refresh. */
 static bool wait_healthy(struct provision *p, const struct provision_host *h,
                          const struct host_state *before)
 {
@@ -361,7 +361,7 @@ static bool join_new(struct provision *p)
     return join_selected(p, /* founder= */ false) && steps_refresh(p);
 }
 
-/* ---- all of it ---- */
+/* ---- the whole procedure ---- */
 
 static bool make_scratch(struct provision *p)
 {

@@ -28,10 +28,10 @@ struct provision_host {
     struct ssh_target ssh;
     const char *name; /* as the user wrote it */
     bool is_named;    /* on the command line */
-    bool is_known;    /* the context has it */
+    bool is_known;    /* listed in the context */
     struct host_system system;
     struct host_state state;
-    int64_t clock_ahead_us, clock_error_us; /* against this machine */
+    int64_t clock_ahead_us, clock_error_us; /* relative to this machine */
     struct deb *package;                    /* to install; NULL: none */
     const char *address;                    /* where the other hosts reach it */
     enum provision_action action;
@@ -41,7 +41,7 @@ struct provision_host {
 
 struct provision_hooks {
     void (*progress)(const char *line);
-    /* Creates the cluster's keys, and returns its id. NULL: it has reported why not. */
+    /* Creates the cluster's keys, and returns the cluster id. Reports the error and returns NULL on failure. */
     const char *(*create_keys)(void *user);
     /* Appends the text of a host's token. */
     void (*issue_token)(void *user, struct buf *out, const struct bytes *seeds, uint32_t seeds_n,
@@ -57,7 +57,7 @@ struct provision {
     struct debs packages;
     const char *bind;    /* ranges of bind_choice.h, or NULL */
     bool force;          /* a failed check is only a warning */
-    kith_time health_us; /* for a member to become healthy */
+    kith_time health_us; /* how long a member may take to become healthy */
     struct provision_hooks hooks;
 
     struct provision_host hosts[CONTEXTS_HOSTS_MAX];
@@ -68,9 +68,9 @@ struct provision {
     struct arena mem;
 };
 
-/* Adds a host that the user named. False: see `errors`. */
+/* Adds a host that the user named. On failure, returns false and appends to `errors`. */
 bool provision_add(struct provision *p, const char *text);
-/* False: see `errors`. */
+/* On failure, returns false and appends to `errors`. */
 bool provision_run(struct provision *p);
 void provision_deinit(struct provision *p);
 

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #define CLOCK_LIMIT_US     (3 * KITH_SEC)
-#define OWN_CLOCK_LIMIT_US (3600 * KITH_SEC) /* this machine only dates the tokens */
+#define OWN_CLOCK_LIMIT_US (3600 * KITH_SEC) /* the local clock only timestamps tokens */
 #define OLDEST_DEBIAN      12
 
 static bool equal(const char *a, const char *b)

@@ -126,7 +126,7 @@ bool steps_survey(struct provision *p, struct provision_host *h, struct buf *why
         measure_clock(h, &line);
     h->system = host_facts_system(buf_bytes(&text), &p->mem);
     ssh_abort(&h->session, why);
-    if (!complete && !why->len) /* a forced command explains itself on standard output */
+    if (!complete && !why->len) /* sshd's forced commands print to stdout */
         buf_append(why, text.data, text.len ? text.len - 1 : 0);
     buf_deinit(&text);
     buf_deinit(&line);

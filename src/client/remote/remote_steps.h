@@ -1,6 +1,6 @@
 #ifndef KITH_REMOTE_REMOTE_STEPS_H
 #define KITH_REMOTE_REMOTE_STEPS_H
-/* Runs the steps of provision.h on hosts, and collects what failed. Private to src/client/remote. */
+/* Runs the steps of provision.h on hosts, and collects the errors. Private to src/client/remote. */
 #include "client/remote/provision.h"
 
 #define FOR_HOSTS(h, p)                                                                            \
@@ -8,7 +8,7 @@
 
 /* Adds a line to the errors, and returns false. */
 bool steps_fail(struct provision *p, const char *format, ...) __attribute__((format(printf, 2, 3)));
-/* The same for a check that --force overrides: then it prints a warning, and returns true. */
+/* Like steps_fail(), for a check that --force overrides. With --force it prints a warning and returns true. */
 bool steps_refuse(struct provision *p, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 void steps_progress(struct provision *p, const char *format, ...)
@@ -22,9 +22,9 @@ void steps_start_function(struct provision *p, struct provision_host *h, const c
 bool steps_finish(struct provision *p, struct provision_host *h, const char *what,
                   const char *remedy);
 
-/* Opens the connection, and reads the host's system and clock. False: *why has the errors of ssh. */
+/* Opens the connection, and reads the host's system facts and clock. Returns false with the errors of ssh in *why. */
 bool steps_survey(struct provision *p, struct provision_host *h, struct buf *why);
-/* Reads the state of all hosts, at once. */
+/* Reads the state of all hosts concurrently. */
 bool steps_refresh(struct provision *p);
 
 /* Whether the host has been set up before. Its daemon may be stopped. */

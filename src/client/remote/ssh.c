@@ -94,7 +94,8 @@ static void report_missing_ssh(const void *arg)
     _exit(SSH_FAILED);
 }
 
-/* Ctrl-C is for kith, which may still need the connection. ssh exits when kith does. Returns 0 or an errno. */
+/* Blocks Ctrl-C in ssh, because kith handles it and may still need the connection. ssh exits when kith does. Returns
+ * 0 or an errno. */
 static int start_ssh(pid_t *ret, const struct command_line *c, int input, int output, int errors)
 {
     struct spawn_plan plan = {
@@ -137,7 +138,7 @@ static struct ssh_session spawn(struct command_line *c, const struct ssh_target 
     return s;
 }
 
-/* An option on the command line would override the user's. */
+/* Finds out which timeouts the user's ssh configuration sets, because a command-line option would override them. */
 static void read_config(struct ssh_target *t)
 {
     struct ssh_session s = spawn(&(struct command_line){{"ssh", "-G"}, 2}, t, NULL, -1);
@@ -211,7 +212,7 @@ void ssh_send(const struct ssh_session *s, struct bytes data)
         ssize_t n = send(s->fd, data.data, data.len, MSG_NOSIGNAL);
 
         if (n < 0 && errno != EINTR)
-            return; /* ssh has exited, and its status says why */
+            return; /* ssh has exited; ssh_finish() reports why */
         if (n > 0)
             data = bytes_of(data.data + n, data.len - (size_t)n);
     }

@@ -27,8 +27,8 @@ struct ssh_target {
 
 bool ssh_is_address(const char *text);
 
-/* Parses [ssh://][USER@]HOST[:PORT], with an IPv6 address in brackets. False: it has another form, or a character that
- * could become an option of ssh or shell text in a ProxyCommand. */
+/* Parses [ssh://][USER@]HOST[:PORT], with an IPv6 address in brackets. Returns false for another form, or for a
+ * character that could become an option of ssh or shell text in a ProxyCommand. */
 bool ssh_parse(struct ssh_target *ret, const char *text, struct arena *mem);
 
 struct ssh_session {
@@ -40,7 +40,8 @@ struct ssh_session {
 /* `input` replaces the socket as standard input, unless it is -1. A failure to start shows in ssh_finish(). */
 struct ssh_session ssh_start(struct ssh_target *t, const char *command, int input);
 
-/* A non-blocking socket to a TCP address as the host reaches it, or -1. ssh exits when it is closed. */
+/* Returns a non-blocking socket to a TCP address, forwarded through the target, or -1. ssh exits when the socket is
+ * closed. */
 int ssh_forward(struct ssh_target *t, const char *host, const char *port);
 
 void ssh_send(const struct ssh_session *s, struct bytes data);

@@ -23,7 +23,7 @@ struct flow {
     char data[65536];
 };
 
-/* False: one side has closed. */
+/* Does one read or write. Returns false when either side has closed. */
 static bool advance(struct flow *f)
 {
     bool writing = f->at < f->len;
@@ -37,7 +37,7 @@ static bool advance(struct flow *f)
     return true;
 }
 
-/* No write blocks: both ends may be sending at the same time. */
+/* Writes are non-blocking, because both ends may be sending at the same time. */
 static void relay(int socket, int input, int output)
 {
     struct flow flows[2] = {{.from = socket, .to = output}, {.from = input, .to = socket}};
@@ -77,7 +77,7 @@ int ssh_tunnel_serve(const char *socket_path)
     return error;
 }
 
-/* The kernel chooses the name: five hexadecimal digits. -1 with errno. */
+/* The kernel chooses the name: five hexadecimal digits. Returns -1 and sets errno on failure. */
 static int listen_abstract(struct ssh_tunnel *t)
 {
     struct sockaddr_un at = {.sun_family = AF_UNIX};

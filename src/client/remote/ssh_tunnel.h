@@ -10,12 +10,12 @@
 #include "client/remote/ssh.h"
 
 struct ssh_tunnel {
-    char uri[32]; /* to connect to, once */
+    char uri[32]; /* accepts one connection */
     struct ssh_session session;
     pid_t relay;
 };
 
-/* NULL: *why has the cause and the remedy. */
+/* Returns NULL on failure, with the cause and the remedy in *why. */
 struct ssh_tunnel *ssh_tunnel_open(struct ssh_target *target, struct buf *why);
 void ssh_tunnel_close(struct ssh_tunnel *t);
 

@@ -49,7 +49,7 @@ static int call_one(struct caller *c, struct kith *k, const char *function, cons
     return status ? status : print_result(k, result);
 }
 
-/* A call for each line of standard input, and its result in a line. */
+/* Makes one call for each line of standard input, and prints each result. */
 static int call_lines(struct caller *c, struct kith *k, const char *function)
 {
     int status = KITH_DONE;
@@ -90,7 +90,7 @@ int bus_cmd_call(struct kith *k)
 
 /* ---- kith call many ---- */
 
-/* KITH_FAILED also if one of its calls has failed. */
+/* Also returns KITH_FAILED if any of the request's calls has failed. */
 static int answer_request(struct caller *c, struct kith *k, const json_t *request, bool line)
 {
     json_t *answer;
@@ -111,7 +111,7 @@ static int answer_request(struct caller *c, struct kith *k, const json_t *reques
     return status ? status : printed;
 }
 
-/* Each line of standard input is a request, which is answered in a line before the next one is read. */
+/* Each line of standard input is a request. Its response is printed as one line before the next request is read. */
 static int answer_lines(struct caller *c, struct kith *k)
 {
     int status = KITH_DONE;
@@ -189,7 +189,7 @@ static int show_one(struct kith *k, const struct function_book *book, const char
     if (!f)
         return kith_failed("there is no function %s: `kith functions` lists all", name);
     if (!object_wanted(k))
-        k->args.format = VIEW_YAML; /* schemas are no cells of a table */
+        k->args.format = VIEW_YAML; /* schemas do not fit in a table */
     object_show(k, row(f, /* whole= */ true));
     return kith_print(k);
 }

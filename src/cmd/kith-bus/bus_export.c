@@ -1,10 +1,10 @@
-/* `kith bridge export` with streams or queues: the same, and a warning for each name that would export nothing. Only
- * the message bus knows which there are. */
+/* `kith bridge export` with streams or queues. It also warns about each name that would export nothing, which needs
+ * a connection to the message bus. */
 #include "cmd/kith-bus/bus_verbs.h"
 #include "core/control/catalog/patterns.h"
 #include "core/wire/gen/bridge.h"
 
-/* Whether a stream, or a queue, has a name like this. */
+/* True if the name of a stream (or of a queue, if `queue` is set) matches the pattern. */
 static bool is_there(const json_t *streams, struct bytes pattern, bool queue)
 {
     const json_t *info;

@@ -77,7 +77,7 @@ static json_t *headers_object(struct bytes lines)
     return ret;
 }
 
-/* JSON has the payload as text, or else in base64, as `kith subscribe` has it. */
+/* The payload is a string if it is valid text, and otherwise base64, as in `kith subscribe`. */
 static void print_object(struct kith *k, const struct bus_stored *m, uint64_t tries)
 {
     json_t *o = json_pack("{s:o, s:I, s:o}", "subject", view_json_text(m->subject), "seq",
@@ -96,7 +96,7 @@ static void print_object(struct kith *k, const struct bus_stored *m, uint64_t tr
     json_decref(o);
 }
 
-/* The payload alone, a line of its own, for a shell; with -o wide when and where it was sent, too. */
+/* Prints only the payload and a newline, for shell scripts. -o wide adds the time and the subject. */
 static int print_one(void *user, const struct bus_stored *m, uint64_t tries)
 {
     struct kith *k = user;

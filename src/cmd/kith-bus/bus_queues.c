@@ -79,7 +79,7 @@ int bus_cmd_queue_retry(struct kith *k)
 
 /* ---- creating ---- */
 
-/* As patterns of topics end. */
+/* Detects a final #, which is the wildcard of pub/sub topics but not of subjects. */
 static bool has_hash(const char *subject)
 {
     const char *dot = strrchr(subject, '.');
@@ -87,7 +87,7 @@ static bool has_hash(const char *subject)
     return strcmp(dot ? dot + 1 : subject, "#") == 0;
 }
 
-/* Without subjects it takes those that begin with its name. */
+/* Validates the name and the subjects. The default subjects are NAME and NAME.>. */
 static int subjects_of(struct kith *k, json_t **ret)
 {
     const char *name = kith_word(k, 0);
@@ -148,7 +148,8 @@ static int limits_of(struct kith *k, json_t *config)
     return KITH_DONE;
 }
 
-/* One that is there stays as it is: what the command line leaves out is no difference. */
+/* An existing stream is never changed. Fails if it differs from a setting on the command line; omitted settings are
+ * ignored. */
 static int check_same(struct kith *k, const json_t *wanted, const json_t *info, bool queue)
 {
     static const char *const limits[][2] = {
@@ -173,7 +174,7 @@ static int check_same(struct kith *k, const json_t *wanted, const json_t *info, 
                    : KITH_DONE;
 }
 
-/* Servers do not say with which stream subjects overlap. */
+/* Finds the stream whose subjects overlap, because the server's error does not name it. */
 static int check_free(struct bus_link *b, const json_t *subjects)
 {
     const json_t *subject;
@@ -216,7 +217,8 @@ static int create_new(struct kith *k, struct bus_link *b, json_t *config)
     return kith_failed("%s: %s", kith_word(k, 0), refusal.text);
 }
 
-/* Streams forget their oldest messages when they are full, queues refuse new ones. *ranked: it has priorities. */
+/* A full stream drops its oldest messages, and a full queue rejects new ones. Sets *ranked if the queue has
+ * priorities. */
 static int create(struct kith *k, struct bus_link *b, bool queue, json_t *subjects, bool *ranked)
 {
     const char *name = kith_word(k, 0);
@@ -241,6 +243,7 @@ static int create(struct kith *k, struct bus_link *b, bool queue, json_t *subjec
     return status;
 }
 
+/* `rest`, if not NULL, completes the setup once the stream exists. */
 static int make(struct kith *k, bool queue,
                 int (*rest)(struct kith *k, struct bus_link *b, bool ranked))
 {
@@ -253,7 +256,7 @@ static int make(struct kith *k, bool queue,
     if (status == KITH_DONE)
         status = bus_open_to_change(&b, &k->conn, kind, kith_word(k, 0));
     if (status == KITH_DONE && bus_growing_told(&b, bytes_str(kith_word(k, 0))))
-        status = KITH_FAILED; /* it would be in the way of the one that comes back */
+        status = KITH_FAILED; /* it would conflict with one that `messages grow` restores */
     if (status == KITH_DONE)
         status = bus_announce(&b, kind, kith_word(k, 0));
     if (status == KITH_DONE)
@@ -276,8 +279,8 @@ int bus_cmd_stream_new(struct kith *k)
 
 /* ---- queues ---- */
 
-/* How long a message is waited for after each time that it was handed out: --deadline, then --backoff; the last one
- * stays. NULL: it is wrong, which has been said. */
+/* Returns the acknowledgement timeout of each delivery in ns: --deadline, then the values of --backoff. The last one
+ * repeats. Prints a usage error and returns NULL for invalid input. */
 static json_t *waits_of(struct kith *k, int64_t deadline_ms)
 {
     json_int_t deadline_ns = deadline_ms * NS_OF_MS;
@@ -315,8 +318,8 @@ static int add_workers(struct kith *k, struct bus_link *b, bool ranked)
     else if (json_array_size(waits) > 1 && json_array_size(waits) >= (size_t)tries)
         kith_tell("warning: with %lld attempts only the first %lld delays of --backoff are used",
                   (long long)tries, (long long)tries - 2);
-    while (json_array_size(waits) > 1 &&
-           json_array_size(waits) >= (size_t)tries) /* servers want fewer */
+    /* NATS needs fewer delays than deliveries. */
+    while (json_array_size(waits) > 1 && json_array_size(waits) >= (size_t)tries)
         json_array_remove(waits, json_array_size(waits) - 1);
     json_t *config =
         json_pack("{s:s, s:s, s:s, s:s, s:I, s:I, s:i}", "durable_name", BUS_WORKERS, "ack_policy",

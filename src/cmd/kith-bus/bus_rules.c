@@ -1,4 +1,4 @@
-/* `kith rule`: which rules there are, and changing them while they run. */
+/* `kith rule`: applies, lists, removes and tests stream rules. */
 #include "addons/bus/rules/daemon/bus_rule.h"
 #include "client/deploy/service_files.h"
 #include "cmd/kith-bus/bus_verbs.h"
@@ -12,9 +12,9 @@
 #include <stdio.h>
 #include <string.h>
 
-/* ---- putting them ---- */
+/* ---- apply ---- */
 
-/* Each needs its streams now, which is better said to people than to the log of a service. */
+/* Checks now that the source streams exist, so that the user gets the error instead of the service's log. */
 static int check_sources(struct bus_link *b, const struct rule_spec *spec)
 {
     char stream[80];
@@ -25,7 +25,7 @@ static int check_sources(struct bus_link *b, const struct rule_spec *spec)
     return status;
 }
 
-/* Where results go, or what is done. */
+/* Returns the rule's destination: a subject, its first route, a function or a command. */
 static json_t *target(const struct rule_text *t)
 {
     struct buf words = {0};
@@ -98,7 +98,7 @@ int bus_cmd_rule_apply(struct kith *k)
     if (status == KITH_DONE)
         status = bus_rule_buckets(&b);
     if (status == KITH_DONE)
-        status = bus_dead_stream(&b); /* for what cannot be delivered */
+        status = bus_dead_stream(&b); /* for undeliverable results */
     for (size_t i = 0; status == KITH_DONE && i < read.n; i++) {
         bus_renew(&b);
         status = put(k, &b, &read.specs[i], &mem, &change);
@@ -115,7 +115,7 @@ int bus_cmd_rule_apply(struct kith *k)
     return status;
 }
 
-/* ---- showing them ---- */
+/* ---- list, show and remove ---- */
 
 static uint64_t number_in(const struct bus_stored *m, const char *header)
 {
@@ -125,7 +125,8 @@ static uint64_t number_in(const struct bus_stored *m, const char *header)
     return n;
 }
 
-/* Those of the time in which calls are out count until the rule is saved again, or its file is another one. */
+/* Adds the rule's counters. Interim counters, written while calls are in flight, override the saved state until the
+ * state is saved again or the rule's file changes. */
 static void add_figures(json_t *to, struct bus_link *b, const char *name, uint64_t revision,
                         struct arena *mem)
 {
@@ -149,7 +150,7 @@ static void add_figures(json_t *to, struct bus_link *b, const char *name, uint64
                             json_integer((json_int_t)number_in(&state, figures[i][1])));
 }
 
-/* Its results and calls, and its commands, which die in their queue. */
+/* Counts the dead letters of the rule's results and calls, and of its commands, which go through a queue. */
 static uint64_t dead_of(struct bus_link *b, const char *name, struct arena *mem)
 {
     return bus_dead_count_of(b, arena_printf(mem, "dead." BUS_RULES ".%s.>", name)) +
@@ -210,7 +211,7 @@ int bus_cmd_rule_list(struct kith *k)
     return status;
 }
 
-/* 0; KITH_FAILED: there is no such rule, which has been said. */
+/* Returns 0, or prints an error and returns KITH_FAILED. */
 static int find(struct bus_link *b, struct bus_stored *ret, const char *name, struct arena *mem)
 {
     if (!subject_is_stream(bytes_str(name)))
@@ -256,7 +257,7 @@ static bool is_any_left(struct bus_link *b, struct arena *mem)
     return r != BUS_NONE;
 }
 
-/* What nobody needs is to cost nothing. */
+/* Removes the helper services, so that they use no resources while there are no rules. */
 static int remove_services(struct kith *k)
 {
     static const char *const names[] = {BUS_RULE_HELPER, BUS_RULE_DO_HELPER};
@@ -272,7 +273,7 @@ static int remove_services(struct kith *k)
     return status;
 }
 
-/* The mark goes last: until then a rule of the same name does nothing twice. */
+/* The progress mark is erased last: until then it keeps a rule of the same name from repeating actions. */
 static int forget(struct bus_link *b, const char *name, struct arena *mem)
 {
     int status = bus_bucket_erase(b, BUS_RULE_STATE, name, mem);
@@ -313,7 +314,7 @@ int bus_cmd_rule_remove(struct kith *k)
     return status;
 }
 
-/* ---- testing them ---- */
+/* ---- test ---- */
 
 struct trial {
     struct kith *k;

@@ -1,10 +1,10 @@
 #ifndef KITH_CMD_KITH_BUS_BUS_VERBS_H
 #define KITH_CMD_KITH_BUS_BUS_VERBS_H
 /*
- * The commands of `kith-bus`, which is `kith` with a client of the message bus. `kith` hands the bus commands over to
- * it, so that all other commands start without loading the TLS library.
+ * The commands of `kith-bus`, which is `kith` with a client of the message bus. `kith` executes it for the bus
+ * commands, so that all other commands start without loading the TLS library.
  *
- * Functions return the exit status, and have reported any error.
+ * Functions print any error, and return the exit status.
  */
 #include "addons/bus/queues/bus_streams.h"
 #include "cmd/kith/kith.h"

@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-/* The words as a program's arguments. The command's own two words have made room for the final NULL. */
+/* Returns the arguments as an argv. Dropping the command's two-word name has left space for the final NULL. */
 static char *const *program_of(struct kith *k)
 {
     k->args.words[k->args.words_n] = NULL;

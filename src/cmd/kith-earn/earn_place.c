@@ -10,13 +10,14 @@
 
 #define USUAL_TOKEN "/var/lib/kith/http.token"
 
-/* The socket's path, or what else -a names; NULL: the usual socket. */
+/* Returns the address from -a or $KITH_ADDR, or NULL for the default socket. */
 static const char *peer_of(const struct kith *k)
 {
     return k->args.text[FLAG_ADDR] ? k->args.text[FLAG_ADDR] : getenv("KITH_ADDR");
 }
 
-/* The service takes its own where it has one. People need more rights, and take the daemon's where they can. */
+/* The service uses its own token file if that exists. Users need more permissions, so they use the local daemon's
+ * token if it is readable. */
 static const char *token_file_of(struct kith *k, const char *directory)
 {
     const char *peer = peer_of(k), *slash = peer ? strrchr(peer, '/') : NULL;
@@ -30,7 +31,7 @@ static const char *token_file_of(struct kith *k, const char *directory)
     return daemons;
 }
 
-/* A login is a person's, and ends: the service does not take one that it finds in its user's directory. */
+/* Returns $KITH_TOKEN or the stored login. The service ignores a stored login, which is personal and expires. */
 static const char *given_token(struct kith *k)
 {
     const char *given = getenv("KITH_TOKEN"), *ret = NULL;
@@ -43,7 +44,7 @@ static const char *given_token(struct kith *k)
     return ret;
 }
 
-/* A daemon answers HTTP at its own address, unless it was told otherwise. */
+/* Assumes that the daemon serves HTTP at its member address and the default port. */
 static int ask_url(struct api_place *ret, struct kith *k)
 {
     const char *peer = peer_of(k);

@@ -1,4 +1,4 @@
-/* The verbs of `kith earn` that only look. */
+/* The read-only commands of `kith earn`. */
 #include "cmd/kith-earn/earn_verbs.h"
 
 #include "addons/earn/daemon/earn_settings.h"
@@ -25,7 +25,7 @@ static bool is_amount(const char *text, money *ret, unsigned scale)
     return text && strchr(text, '.') && money_read(ret, bytes_str(text), scale);
 }
 
-/* A text that a spreadsheet would take for a formula gets a quote in front. */
+/* Prefixes an apostrophe to text that a spreadsheet would interpret as a formula. */
 static void print_csv_text(struct buf *out, const char *text)
 {
     if (!text || !*text)
@@ -101,7 +101,7 @@ int earn_show_rows(struct kith *k, json_t *rows, const char *const *columns)
     return object_show_rows(k, rows, columns);
 }
 
-/* A further table, if it has rows. */
+/* Prints an additional table, unless it is empty. */
 static int show_more(struct kith *k, json_t *rows, const char *const *columns)
 {
     if (!json_array_size(rows))
@@ -117,7 +117,8 @@ static void print_text(struct buf *out, const json_t *object, const char *name)
 
 /* ---- the status ---- */
 
-/* NULL: it has been said why there is none. */
+/* Fetches a document that the service has published, and warns if it is stale. Prints an error and returns NULL on
+ * failure. */
 static json_t *shown_get(struct api *a, const char *name)
 {
     json_t *value = key_json(a, name);
@@ -276,7 +277,7 @@ int earn_show_alerts(struct kith *k, struct api *a)
 
 enum { YEAR_LEN = 4, MONTH_LEN = 7, DAY_LEN = 10 };
 
-/* The length of a year, a month or a day that there is; 0: it is none. */
+/* Returns the length of a valid YYYY, YYYY-MM or YYYY-MM-DD, or 0 for other text. */
 static size_t period_length(const char *text)
 {
     static const char shape[] = "0000-00-00";
@@ -369,7 +370,7 @@ int earn_report(struct kith *k, struct api *a)
 
 /* ---- snapshots ---- */
 
-/* By their number, which also drops those that two hosts have taken at once. */
+/* Appends the snapshots in order of their numbers. This also removes duplicates that two hosts took concurrently. */
 static bool add_snapshots(json_t *rows, struct api *a, const char *directory)
 {
     json_t *pages = key_directory(a, directory), *all = json_array(), *text, *one;

@@ -1,4 +1,4 @@
-/* The program `kith-earn`: which function does which verb, and the verbs that change something. */
+/* The program `kith-earn`: command dispatch, and the commands that change state. */
 #include "cmd/kith-earn/earn_verbs.h"
 
 #include "addons/earn/daemon/earn_settings.h"
@@ -15,9 +15,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define TRIES        5 /* to write the settings, while others do */
+#define TRIES        5 /* to write the settings despite concurrent writers */
 #define LOOK_US      100000
-#define FIRST_POLL_S 8 /* beyond an account's deadline: for the service to start */
+#define FIRST_POLL_S 8 /* added to an account's deadline, for the service to start */
 
 /* ---- settings ---- */
 
@@ -31,7 +31,7 @@ static json_t *part_of(json_t *object, const char *name)
     return json_object_get(object, name);
 }
 
-/* The words from `first` on are KEY=VALUE. */
+/* Applies the KEY=VALUE arguments from index `first` on. An empty value removes the key. */
 static int take_pairs(struct kith *k, json_t *into, int first)
 {
     static const char *const own[] = {"protocols", "accounts", "protocol", "added"};
@@ -58,7 +58,8 @@ static int take_pairs(struct kith *k, json_t *into, int first)
     return KITH_DONE;
 }
 
-/* Settings that are wrong can be mended this way, too. *ret is what they say afterwards. */
+/* Edits the settings by compare-and-set. The stored settings may be invalid, so that they can be repaired. *ret gets
+ * the new settings. */
 static int change_settings(struct kith *k, struct api *a, settings_edit *edit, struct terms *ret)
 {
     int r = KEY_CHANGED;
@@ -158,7 +159,7 @@ static int edit_added(struct kith *k, struct api *a, json_t *settings)
     return status;
 }
 
-/* Who may use the daemon's socket, and read its token. */
+/* Returns the owner of the daemon's socket, who can also read its token. The default is root. */
 static const char *daemons_user(const struct kith *k)
 {
     const char *peer = k->args.text[FLAG_ADDR] ? k->args.text[FLAG_ADDR] : getenv("KITH_ADDR");
@@ -186,7 +187,7 @@ static int start_service(struct kith *k, struct api *a)
                   EARN_SERVICE, "count", "every", "user", daemons_user(k), "run", "exec", self,
                   "earn", "serve", "env", "KITH_EARN_DIR", folder, "restart", "backoff", "1s", "2s",
                   "stop", "grace", "20s", "after", "off");
-    char *text = json_dumps(file, 0); /* JSON is YAML */
+    char *text = json_dumps(file, 0); /* JSON is valid YAML */
 
     status = text ? api_ask(a, "PUT", bytes_str(text), "/api/v1/services") : 0;
     free(text);
@@ -194,7 +195,8 @@ static int start_service(struct kith *k, struct api *a)
     return status == 202 ? KITH_DONE : kith_failed("cannot start " EARN_SERVICE ": %s", a->why);
 }
 
-/* The account as the status has it, once that tells of a later poll than `before`. NULL: it does not yet. */
+/* Returns the account's status once it has been polled after `before`, or its state is "resting". Returns NULL until
+ * then. */
 static json_t *polled(struct api *a, const char *name, const char *before)
 {
     json_t *status = key_json(a, "status"), *one, *ret = NULL;
@@ -246,7 +248,7 @@ static int add(struct kith *k, struct api *a)
         return kith_failed("%s", a->why);
     struct cashbook *book = &books[at];
 
-    if (book->failures) { /* whoever has mended something wants to see at once whether that helped */
+    if (book->failures) { /* skip the backoff, so that the user sees whether a fix worked */
         book->next_s = clock_wall_us() / KITH_SEC;
         book_put(a, kith_word(k, 0), book);
     }
@@ -293,7 +295,7 @@ static int remove_account(struct kith *k, struct api *a)
 
 enum { WISH_UNHEARD = -1, WISH_UNDER_WAY = -2 };
 
-/* An exit status, once it is over. */
+/* Returns an exit status once the request has finished, otherwise REQUEST_PENDING or REQUEST_RUNNING. */
 static int look_at_wish(struct kith *k, struct api *a, struct desk *d, int64_t id)
 {
     struct buf text = {0};
@@ -314,7 +316,8 @@ static int look_at_wish(struct kith *k, struct api *a, struct desk *d, int64_t i
     return read && d->wish == id ? kith_failed("nothing moves: %s", d->refusal) : WISH_UNHEARD;
 }
 
-/* Takes `units` over, which may be NULL. */
+/* Writes a move request to the key "wish", and waits for its result. Releases `units`; NULL requests the planned
+ * move. */
 static int wish(struct kith *k, struct api *a, json_t *units)
 {
     int64_t id = clock_wall_us() / KITH_MS;

@@ -11,6 +11,6 @@ int earn_show_plan(struct kith *k, struct api *a);
 int earn_show_alerts(struct kith *k, struct api *a);
 int earn_report(struct kith *k, struct api *a);
 int earn_export(struct kith *k, struct api *a);
-int earn_show_rows(struct kith *k, json_t *rows, const char *const *columns); /* takes them over */
+int earn_show_rows(struct kith *k, json_t *rows, const char *const *columns); /* releases `rows` */
 
 #endif

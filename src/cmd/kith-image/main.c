@@ -1,16 +1,16 @@
 /*
- * kith-image: brings an image into a host's store (workload/runtime/images.h), with skopeo and umoci; or an artifact.
+ * kith-image: fetches an image (with skopeo and umoci) or an artifact into a host's store (workload/runtime/images.h).
  *
- *     kith-image STORE REFERENCE MOST_BYTES
- *     kith-image copy STORE REFERENCE MOST_BYTES   the same without the registry; kithd runs it for a second copy
- *     kith-image serve STORE REFERENCE MOST_BYTES  sends it to another host; without a reference it resolves tags
- *     kith-image accept STORE MOST_BYTES         stores what a client pushes, see workload/image/image_accept.h
- *     kith-image resolve STORE                   resolves tags for a client, see workload/image/image_resolve.h
- *     kith-image cdi NAME...                     prints what CDI devices add to a container
- *     kith-image get URL FILE                    is run by the former for an artifact
- *     kith-image unzstd FROM TO                  is run by the former for a zstd layer
- *     kith-image sweep STORE LOGS                removes all that nothing runs, see workload/runner/disk_space.h
- *     kith-image seccomp STORE CAPABILITIES      writes the seccomp filter for this set, given in hexadecimal
+ *     kith-image STORE REFERENCE MAX_BYTES        fetches the image or artifact
+ *     kith-image copy STORE REFERENCE MAX_BYTES   fetches without the registry; kithd runs it for a second copy
+ *     kith-image serve STORE REFERENCE MAX_BYTES  sends an image to another host; without a reference, resolves tags
+ *     kith-image accept STORE MAX_BYTES           stores a pushed image, see workload/image/image_accept.h
+ *     kith-image resolve STORE                    resolves tags for a client, see workload/image/image_resolve.h
+ *     kith-image cdi NAME...                      prints what CDI devices add to a container
+ *     kith-image get URL FILE                     helper of a fetch: downloads an artifact
+ *     kith-image unzstd FROM TO                   helper of a fetch: decompresses a zstd layer
+ *     kith-image sweep STORE LOGS                 removes unused images, see workload/runner/disk_space.h
+ *     kith-image seccomp STORE CAPABILITIES       writes the seccomp filter for this set, given in hexadecimal
  *
  * kith-run calls it. It reports its progress on stdout, line by line. After a failure the last line has the reason. The
  * exit status is 1 if the image is missing or invalid, and 2 if another host might succeed.
@@ -43,7 +43,7 @@ static int sweep_all(const char *store, const char *logs)
     return 0;
 }
 
-/* kithd shows what a program has printed on stderr, and has no use for its progress. */
+/* Repeats the error on stderr, because kithd shows only that and ignores the progress on stdout. */
 static int report(int rc)
 {
     if (rc != FETCH_DONE)
@@ -75,7 +75,7 @@ static int accept_push(struct fetch *f)
     return report(image_accept(f, PROGRAM_FD, image_store_fetch));
 }
 
-/* words: STORE REFERENCE MOST_BYTES */
+/* words: STORE REFERENCE MAX_BYTES */
 static int run(int (*action)(struct fetch *f), char **words)
 {
     struct bytes login = bytes_str(getenv(IMAGES_LOGIN) != NULL ? getenv(IMAGES_LOGIN) : "");

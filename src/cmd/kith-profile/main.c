@@ -1,6 +1,6 @@
 /*
- * kith-profile PID MS [FAMILY]: prints a profile of a process (addons/profiler/sampler.h), and of all that descend from
- * the process FAMILY. kithd runs it for `kith profile`; libdw is loaded by nothing else.
+ * kith-profile PID MS [FAMILY]: prints a profile of a process (addons/profiler/sampler.h), and of all descendants of
+ * the process FAMILY. kithd runs it for `kith profile`. No other program loads libdw.
  */
 #include "addons/profiler/sampler.h"
 
@@ -12,10 +12,10 @@
 #include <sys/prctl.h>
 #include <sys/resource.h>
 
-/* The sooner it runs after a sample, the likelier Python is still in the same function. */
+/* The sooner the profiler is scheduled after a sample, the likelier a Python target is still in the same function. */
 #define NICE (-10)
 
-/* 0: it is none. */
+/* Returns 0 unless the text is a positive int. */
 static int positive(const char *text)
 {
     char *end;
@@ -24,8 +24,8 @@ static int positive(const char *text)
     return !*end && n > 0 && n <= INT_MAX ? (int)n : 0;
 }
 
-/* kithd starts its children with all signals blocked. Each thread and each library of the process takes a
- * descriptor. */
+/* Unblocks signals, because kithd starts its children with all blocked. Raises the descriptor limit, because each
+ * thread and library of the target needs one. */
 static void prepare(void)
 {
     struct rlimit files;
@@ -34,7 +34,7 @@ static void prepare(void)
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL);
     prctl(PR_SET_PDEATHSIG, SIGKILL);
-    setpriority(PRIO_PROCESS, 0, NICE); /* only root may */
+    setpriority(PRIO_PROCESS, 0, NICE); /* works only as root */
     if (getrlimit(RLIMIT_NOFILE, &files) == 0) {
         files.rlim_cur = files.rlim_max;
         setrlimit(RLIMIT_NOFILE, &files);

@@ -1,13 +1,13 @@
 /*
- * kith-run: supervises one instance for kithd, and has the tools that kithd runs in a process of their own.
+ * kith-run: supervises one instance for kithd, and provides the helpers that kithd runs as separate processes.
  *
  *     kith-run DIR                          runs an instance, see workload/runner/supervisor.h
  *     kith-run check USER DIR PROGRAM...    runs a health check, see workload/runner/check.h
- *     kith-run join INSTANCE check ...      the same in the cgroup of a confined instance
- *     kith-run connect PID ADDRESS PORT     carries a connection of `kith forward`, see workload/runner/connect.h
- *     kith-run call BOX PROGRAM...          runs a program in a container, see workload/runner/call.h
+ *     kith-run join INSTANCE check ...      runs a health check in the cgroup of a confined instance
+ *     kith-run connect PID ADDRESS PORT     relays a connection of `kith forward`, see workload/runner/connect.h
+ *     kith-run call CONTAINER PROGRAM...    runs a program in a container, see workload/runner/call.h
  *     kith-run measure DIR...               prints the sizes of directories, see workload/runner/disk_space.h
- *     kith-run clean DATA                   makes room on a full disk, see workload/runner/disk_space.h
+ *     kith-run clean DATA                   frees space on a full disk, see workload/runner/disk_space.h
  *     kith-run probe DATA IMAGE_BYTES       checks that an instance could start, see workload/runner/probe.h
  *     kith-run rsh HOST COMMAND...          is rsync's remote shell, see workload/runner/rsh.h
  *     kith-run address ADDRESS ...          holds a floating address, see workload/runner/floating.h
@@ -31,7 +31,7 @@
 
 int main(int argc, char **argv)
 {
-    (void)prctl(PR_SET_NAME, "kith-run", 0, 0, 0); /* "exe", after a change of its program */
+    (void)prctl(PR_SET_NAME, "kith-run", 0, 0, 0); /* the name would be "exe" after a re-exec */
     fetch_locate();
     if (argc >= 7 && strcmp(argv[1], "join") == 0)
         return confine_join_unified(argv[2]) != 0 ? 127 : check_run(argv[4], argv[5], argv + 6);

@@ -1,5 +1,5 @@
 /*
- * kith-sim: runs clusters in a virtual world and says whether they kept their promises. See sim/world.h.
+ * kith-sim: simulates clusters in virtual time, and checks their invariants and convergence. See sim/world.h.
  */
 #include "core/pki/keys.h"
 #include "lib/base/mem.h"
@@ -210,7 +210,7 @@ static const struct option long_options[] = {
     {NULL, 0, NULL, 0},
 };
 
-/* 0, or the exit status + 1. */
+/* Returns 0 to continue, or the exit status + 1. */
 static int option(struct options *o, int c)
 {
     switch (c) {
@@ -293,10 +293,10 @@ static double seconds(void)
     return (double)t.tv_sec + (double)t.tv_nsec / 1e9;
 }
 
-/* There in builds with AddressSanitizer only, which has an allocator of its own (sanitizer/allocator_interface.h). */
+/* Defined only in builds with AddressSanitizer, which has its own allocator (sanitizer/allocator_interface.h). */
 extern size_t __sanitizer_get_current_allocated_bytes(void) __attribute__((weak));
 
-/* What this process has allocated and not freed, without the overhead of the sanitizers. */
+/* Returns the allocated heap bytes, without the overhead of the sanitizers. */
 static size_t heap_bytes(void)
 {
     if (__sanitizer_get_current_allocated_bytes)
@@ -312,7 +312,8 @@ static double largest(void)
     return (double)used.ru_maxrss * 1024;
 }
 
-/* Runs one seed. A second run has other addresses in memory: what depends on them shows in the hash. */
+/* Runs one seed. With --twice, the second run gets different heap addresses, so any dependence on addresses changes
+ * the trace hash. */
 static bool run_seed(const struct options *o, const struct sim_scenario *scenario,
                      const struct net_map *map, uint64_t seed)
 {

@@ -228,7 +228,7 @@ const struct flag args_flags[FLAG_COUNT] = {
     [FLAG_SORT] = {"sort", 0, FLAG_TEXT, "BY", "name, state or rtt (nearest first); default: id"},
 };
 
-/* Of a FLAG_CHOICE. */
+/* The allowed values of each FLAG_CHOICE. */
 #define CHOICES_MAX 2
 static const char *const choices[FLAG_COUNT][CHOICES_MAX] = {
     [FLAG_WAIT] = {"healthy", "converged"}};
@@ -333,7 +333,7 @@ static int take_number(struct args *a, enum flag_id id, const char *value, struc
 
 #define UNIX_TIME_DIGITS 10 /* a shorter number is more likely an age without its unit */
 
-/* A date alone is its midnight. 0: it is no time, or one before 1970. */
+/* A date without a time means midnight. Returns 0 for an invalid time or one before 1970. */
 static int64_t read_time_ms(const char *text)
 {
     char midnight[sizeof("2006-01-02 00:00")];
@@ -379,7 +379,7 @@ static int take_duration(struct args *a, enum flag_id id, const char *value, str
     int64_t us;
 
     if (id == FLAG_EXPIRES && (strcmp(value, "0") == 0 || strcmp(value, "0s") == 0))
-        us = 0; /* never; each verb says whether it takes that */
+        us = 0; /* never expires; each command decides whether to allow that */
     else if (units_duration_us(bytes_str(value), &us) || us < 1000)
         return bad_value(id, value, "a time with its unit, such as 500ms, 30s, 10m or 2h", why);
     a->number[id] = us / 1000;
@@ -394,7 +394,7 @@ static int take_list(struct args *a, enum flag_id id, const char *value, struct 
     return 0;
 }
 
-/* The value of a flag that has one. */
+/* Parses and stores a flag's value according to its type. */
 static int take(struct args *a, enum flag_id id, const char *value, struct buf *why)
 {
     a->given |= FLAG_BIT(id);
@@ -421,8 +421,8 @@ static int take(struct args *a, enum flag_id id, const char *value, struct buf *
     return 0;
 }
 
-/* --ack has a value, but for `kith receive`, where it stands alone: then the next word is none of its values.
- * So it is with --drill and `kith restore`. */
+/* --ack has no value in `kith receive`, and --drill has none in `kith restore`. These uses are recognised by the
+ * next argument not being a valid value. */
 static bool is_alone(int id, const char *next)
 {
     uint64_t n;
@@ -441,7 +441,7 @@ static bool is_flag(const char *word)
     return word[0] == '-' && word[1] && !word[2] && find_letter(word[1]) >= 0;
 }
 
-/* The flag at argv[*at] with its value, which may be the next argument. */
+/* Parses the flag at argv[*at] and its value, which may be the next argument. */
 static int take_flag(struct args *a, int id, const char *attached, int argc, char **argv, int *at,
                      struct buf *why)
 {

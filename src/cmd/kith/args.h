@@ -142,13 +142,13 @@ _Static_assert(FLAG_COUNT <= 128, "each flag is a bit of a flag_set");
 
 #define FLAG_BIT(id) ((flag_set)1 << (id))
 
-/* These every verb takes. */
+/* The flags that every command accepts. */
 #define FLAGS_EVERYWHERE                                                                           \
     (FLAG_BIT(FLAG_ADDR) | FLAG_BIT(FLAG_OUTPUT) | FLAG_BIT(FLAG_HELP) | FLAG_BIT(FLAG_VERSION) |  \
      FLAG_BIT(FLAG_INSECURE) | FLAG_BIT(FLAG_KEY) | FLAG_BIT(FLAG_DIR) | FLAG_BIT(FLAG_CONTEXT) |  \
      FLAG_BIT(FLAG_TIMEOUT))
 
-/* A FLAG_CHOICE may stand alone; then it is the first of its words. */
+/* A FLAG_CHOICE without a value selects its first choice. */
 enum flag_type {
     FLAG_SWITCH,
     FLAG_TEXT,
@@ -163,7 +163,7 @@ struct flag {
     const char *name; /* without -- */
     char letter;      /* 0: none */
     enum flag_type type;
-    const char *value; /* what to write for it in help */
+    const char *value; /* placeholder for the value in help */
     const char *help;
 };
 
@@ -176,24 +176,25 @@ struct args {
     const char *list[FLAG_COUNT][ARGS_LIST_MAX];
     uint32_t list_n[FLAG_COUNT];
     enum view_format format;
-    const char *words[ARGS_WORDS_MAX]; /* the verb's words and what follows */
+    const char *words[ARGS_WORDS_MAX]; /* the command's name and its positional arguments */
     int words_n;
 };
 
 enum { ARGS_BAD = 1 };
 
-/* Everything in *ret points into argv. ARGS_BAD: *why says what to write instead. */
+/* The strings in *ret point into argv. Returns 0, or ARGS_BAD with the error in *why. */
 int args_parse(struct args *ret, int argc, char **argv, struct buf *why);
 
 bool args_has(const struct args *a, enum flag_id id);
-/* --since or --until on the wall clock; 0: not given. Their `number` is how long ago that is. */
+/* Returns --since or --until as a wall-clock time, or 0 if it is not given. For these flags, `number` holds the age
+ * in ms. */
 int64_t args_time_ms(const struct args *a, enum flag_id id);
-/* The values of a FLAG_LIST, which may have several with commas between; in mem. False: one is longer than `max`, or
- * there are more than `most`. */
+/* Returns the values of a FLAG_LIST, split at commas, in an array in `mem`. Returns false if a value is longer than
+ * `max`, or there are more than `max_count`. */
 bool args_texts(const struct args *a, enum flag_id id, size_t max, uint32_t most,
                 const struct bytes **ret, uint32_t *ret_n, struct arena *mem);
 
-/* Splits KEY=VALUE. False: either is empty. */
+/* Splits KEY=VALUE. Returns false if either part is empty. */
 bool args_pair(struct bytes text, struct pair *ret);
 
 /* "--NAME VALUE" as help shows it, with the letter in front if there is one. */

@@ -45,7 +45,7 @@ static int load_context(struct kith *k)
 
     if (verb_is(k, (const char *[]){"context", "setup", "remote", NULL}))
         return KITH_DONE;
-    /* A service talks to its own host, whatever its user has chosen. */
+    /* Inside a service, use the local daemon regardless of the user's current context. */
     if (!name && base && !k->conn.options.address && !variable("KITH_INSTANCE"))
         name = contexts_current(base, &k->mem);
     if (!name || strcmp(name, CONTEXTS_LOCAL) == 0)
@@ -62,7 +62,7 @@ static int load_context(struct kith *k)
 
 void ask_suggest(struct kith *k)
 {
-    /* If so, short_names_retry() has dealt with a short name that is spelled correctly. */
+    /* If true, short_names_retry() has already handled a correctly spelled short name. */
     bool retried = (k->verb->flags & FLAG_BIT(FLAG_STACK)) && !k->conn.has_changed;
 
     if (bytes_starts(bytes_str(k->verb->name), bytes_str("volume ")))

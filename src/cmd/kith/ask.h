@@ -1,10 +1,11 @@
 #ifndef KITH_CMD_KITH_ASK_H
 #define KITH_CMD_KITH_ASK_H
 /*
- * Configures k->conn from the command line, and has short forms of client/connection/connection.h for commands.
+ * Configures k->conn from the command line, and provides shorthands for requests through
+ * client/connection/connection.h.
  *
  * The first of these selects the daemon: -a, --context, $KITH_ADDR, $KITH_CONTEXT, the current context, the local
- * socket. A context that is named also supplies the keys for -a and $KITH_ADDR. The current one does not.
+ * socket. An explicitly named context also supplies the keys for -a and $KITH_ADDR. The current context does not.
  */
 #include "cmd/kith/kith.h"
 
@@ -17,13 +18,14 @@ const char *ask_named_context(const struct kith *k);
 /* For a service of an add-on: selects the daemon that started it, unless -a is given. Returns &k->conn. */
 struct connection *ask_own_daemon(struct kith *k);
 
-/* After a name of the command line was not found: suggests similar ones. */
+/* Suggests similar names after a name on the command line was not found. */
 void ask_suggest(struct kith *k);
 
 /* Parses --ack and --wait converged. Returns an exit status. */
 int ask_ack(const struct kith *k, struct ack *ret);
 
-/* A usage error for `--wait converged`, in a command that cannot wait until all hosts know its change. */
+/* Reports a usage error if `--wait converged` was given. For commands that cannot wait until all hosts have their
+ * change. */
 int wait_refuse_converged(const struct kith *k);
 
 /* Makes a request, and prints the response. */

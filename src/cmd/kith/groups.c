@@ -75,7 +75,7 @@ static bool is_listed_as(const struct verb *verb, const char *name)
     return strncmp(verb->name, name, len) == 0 && !group_is_internal(verb);
 }
 
-/* *at counts the pairs of a name of the group and a command. */
+/* *at encodes both loop indexes: name index * command count + command index. */
 const struct verb *group_next(const struct verb_group *group, size_t *at)
 {
     size_t count = kith_verb_count();

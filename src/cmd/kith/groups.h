@@ -8,20 +8,20 @@
 struct verb_group {
     const char *topic; /* for `kith help`; no command has this name */
     const char *title;
-    /* Commands, in order. "NOUN *" stands for its subcommands, in the order of their table. */
+    /* Commands, in order. "NOUN *" expands to its subcommands, in the order of their table. */
     const char *names[GROUP_VERBS_MAX];
 };
 
 /* Every command but the internal ones is in exactly one of these. */
 extern const struct verb_group verb_groups[];
 extern const size_t verb_groups_n;
-/* What `kith --help` shows. */
+/* The groups that `kith --help` shows. */
 extern const struct verb_group everyday_groups[];
 extern const size_t everyday_groups_n;
 
-/* The commands of a group, one after another: begin with at = 0; NULL at the end. */
+/* Iterates over the commands of a group. Start with *at = 0. Returns NULL at the end. */
 const struct verb *group_next(const struct verb_group *group, size_t *at);
-/* Only Kith itself runs it, so no list has it. */
+/* True for a command that only Kith itself runs. Such commands are not listed. */
 bool group_is_internal(const struct verb *verb);
 
 #endif

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define COLUMN 30 /* where explanations begin */
+#define COLUMN 30 /* where descriptions begin */
 #define WIDTH  100
 
 static void pad_to(struct buf *out, size_t line_start, size_t column)
@@ -37,7 +37,7 @@ static void explain(struct buf *out, const char *what, const char *text)
     buf_byte(out, '\n');
 }
 
-/* `verb` NULL: those of all verbs. */
+/* `verb` is NULL for the global flags. */
 static void flags(struct buf *out, flag_set which, const struct verb *verb)
 {
     for (int i = 0; i < FLAG_COUNT; i++) {
@@ -45,8 +45,8 @@ static void flags(struct buf *out, flag_set which, const struct verb *verb)
 
         if (!(which & FLAG_BIT(i)))
             continue;
-        if (i == FLAG_ACK && verb &&
-            strcmp(verb->name, "receive") == 0) { /* there it stands alone */
+        /* There --ack has no value. */
+        if (i == FLAG_ACK && verb && strcmp(verb->name, "receive") == 0) {
             explain(out, "--ack", "remove each message from the queue once it is printed");
             continue;
         }
@@ -82,7 +82,7 @@ static void list_group(struct buf *out, const struct verb_group *group)
         list_verb(out, verb);
 }
 
-/* A list of words, indented, on as many lines as it takes. */
+/* Prints the group names, indented and wrapped. */
 static void list_topics(struct buf *out)
 {
     size_t start = out->len;
@@ -157,7 +157,8 @@ static bool begins_with(const char *name, const char *word)
     return strncmp(name, word, len) == 0 && name[len] == ' ';
 }
 
-/* The name of a listed command that starts with this word; NULL: it has none. */
+/* Returns the command's name or alias that has `word` as its first word. Returns NULL if there is none, or the
+ * command is internal. */
 static const char *name_in_family(const struct verb *verb, const char *word)
 {
     const char *name = aliases_preferred(verb);
@@ -182,7 +183,7 @@ bool help_family(struct buf *out, const struct args *args)
     return out->len > before;
 }
 
-/* The name of `verb` as it stands at the beginning of the words: how many of them; 0: it does not. */
+/* Returns the number of leading arguments that form the command's name, or 0 if they do not match. */
 static int name_words(const struct verb *verb, const struct args *args)
 {
     const char *blank = strchr(verb->name, ' ');
@@ -199,9 +200,9 @@ static int name_words(const struct verb *verb, const struct args *args)
     return strcmp(blank + 1, args->words[1]) == 0 ? 2 : 0;
 }
 
-#define VERBS_MAX 256 /* more than there are */
+#define VERBS_MAX 256 /* more than the number of commands */
 
-/* Verbs of two words are mistyped in either; both are compared as one text. */
+/* A two-word command may have a typo in either word, so the two are also compared as one string. */
 static const char *nearest_verb(const struct args *args)
 {
     const char *names[VERBS_MAX];
@@ -218,7 +219,7 @@ static const char *nearest_verb(const struct args *args)
     return nearest(bytes_str(both), names, n);
 }
 
-/* The first word begins commands of two words, and the second is missing or unknown. */
+/* Reports a missing or unknown subcommand. Returns false if the first argument has no subcommands. */
 static bool half_a_verb(const struct args *args, struct buf *why)
 {
     const char *word = args->words[0], *names[VERBS_MAX];
@@ -245,7 +246,7 @@ static bool half_a_verb(const struct args *args, struct buf *why)
     return true;
 }
 
-/* What users of Docker type. */
+/* Names the Kith equivalent of commands that Docker users type. */
 static bool has_other_name(const struct args *args, struct buf *why)
 {
     static const char *const names[][3] = {
@@ -267,7 +268,7 @@ const struct verb *help_find(const struct args *args, int *ret_words, struct buf
 
     for (size_t i = 0; !verb && i < kith_verb_count(); i++)
         verb = (*ret_words = name_words(kith_verb_at(i), args)) ? kith_verb_at(i) : NULL;
-    /* `kith service show` shows the service of that name, as it did before the alias existed. */
+    /* `kith service show` without another argument shows the service named "show", for compatibility. */
     if (alias &&
         (!verb || args->words_n - *ret_words > verb->words_max || args_has(args, FLAG_HELP))) {
         *ret_words = ALIAS_WORDS;

@@ -14,9 +14,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#define START_TIMEOUT_MS 60000 /* until it has begun */
+#define START_TIMEOUT_MS 60000 /* how long a run may take to start */
 #define NOT_STARTED      127
-#define SIGNALLED        128 /* and the signal, as shells have it */
+#define SIGNALLED        128 /* plus the signal number, as in shells */
 
 int kith_jobs(struct kith *k)
 {
@@ -58,7 +58,7 @@ static void print_on_stderr(struct run *r, const struct log_record *record)
     buf_deinit(&text);
 }
 
-/* Prints what has been written since. False: there is no more for now. */
+/* Prints the output since the last call. Returns false if no more is available now. */
 static bool print_more(struct kith *k, struct run *r, int *ret_status)
 {
     (void)log_feed_fetch(&k->conn, &r->output);
@@ -75,7 +75,7 @@ static bool print_more(struct kith *k, struct run *r, int *ret_status)
     return r->output.more && *ret_status == KITH_DONE;
 }
 
-/* The run is over, so output that cannot be fetched now is missing. */
+/* The run has finished, so output that cannot be fetched now is reported as lost. */
 static void print_rest(struct kith *k, struct run *r, int *ret_status)
 {
     r->output.quiet = r->output.failed = false;
@@ -87,7 +87,7 @@ static void print_rest(struct kith *k, struct run *r, int *ret_status)
     r->incomplete |= r->output.failed;
 }
 
-/* As its peer knows it now; NULL: it does not yet. */
+/* Returns the run's current status, or NULL if the request fails or the daemon does not list the run yet. */
 static const struct job_info *look(const struct run *r)
 {
     struct ask a = connection_try(r->conn, WIRE_GET_JOBS, &(struct get_jobs){r->service},
@@ -109,8 +109,8 @@ static int end_as(const struct job_info *j)
                            BYTES_ARG(j->lost ? bytes_str("its host was lost") : j->reason));
     if (!j->ended_ms)
         (void)kith_failed("it was stopped: " BYTES_FMT, BYTES_ARG(j->reason));
-    else if (j->exit_status < 0 ||
-             j->exit_status == NOT_STARTED) /* it had no chance to say so itself */
+    else if (j->exit_status < 0 || j->exit_status == NOT_STARTED)
+        /* The program could not report this itself. */
         (void)kith_failed("it " BYTES_FMT, BYTES_ARG(j->reason));
     if (!j->ended_ms && j->exit_status == 0)
         return KITH_FAILED;
@@ -179,7 +179,7 @@ static int follow(struct kith *k, struct run *r)
     return status;
 }
 
-/* What is in the file is applied, as a job that waits to be asked for unless it has times of its own. */
+/* Applies the file's service as a job. Unless it has a recurring schedule, it becomes a manual job. */
 static int apply(struct kith *k, struct arena *mem, struct bytes *ret_service)
 {
     struct service_file file;
@@ -242,7 +242,7 @@ int kith_run(struct kith *k)
 
 /* ---- forward ---- */
 
-/* `what` is SERVICE or SERVICE/SLOT, and `all` the instances of that service. */
+/* `target` is SERVICE or SERVICE/SLOT, and `all` has the instances of that service. */
 static bool has_running_instance(const struct instances *all, const char *what)
 {
     const char *slash = strchr(what, '/');

@@ -28,7 +28,7 @@ int kith_print(struct kith *k)
     buf_reset(&k->out);
     if (written == len && fflush(stdout) == 0)
         return KITH_DONE;
-    if (errno == EPIPE) /* `kith events | head`: the reader has what it wants */
+    if (errno == EPIPE) /* normal for `kith events | head` */
         return KITH_UNREAD;
     return kith_failed("cannot write the output: %s", strerror(errno));
 }
@@ -68,7 +68,7 @@ int kith_earn(struct kith *k)
     return k->add_ons.earn ? k->add_ons.earn(k) : hand_over(k, "kith-earn", "kith-earn");
 }
 
-/* From here on the words are only what follows the verb. */
+/* Removes the command's name, so that `words` has only its arguments. */
 static void drop_name(struct args *args, int words)
 {
     args->words_n -= words;
@@ -137,7 +137,7 @@ int kith_main(int argc, char **argv, struct add_ons add_ons)
     struct kith k = {.argv = argv, .add_ons = add_ons};
     struct buf why = {0};
 
-    signal(SIGPIPE, SIG_IGN); /* connections report it; kith_print() tells of a closed output */
+    signal(SIGPIPE, SIG_IGN); /* connections and kith_print() handle EPIPE */
     keys_init();
     int status = run(&k, argc, argv, &why);
 

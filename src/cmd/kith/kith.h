@@ -1,11 +1,11 @@
 #ifndef KITH_CMD_KITH_H
 #define KITH_CMD_KITH_H
 /*
- * What the files of the program `kith` share. kith.c finds the command and runs it, and cmd/kith/verbs.c lists the
+ * Shared declarations of the program `kith`. kith.c finds the command and runs it, and cmd/kith/verbs.c lists the
  * commands.
  *
- * A command's function returns the exit status: KITH_DONE, KITH_FAILED or KITH_USAGE. It has printed any error, and
- * what to do about it. Requested output goes to stdout, and everything else to stderr.
+ * A command's function returns the exit status: KITH_DONE, KITH_FAILED or KITH_USAGE. It prints any error itself, with
+ * a remedy. Requested output goes to stdout, and everything else to stderr.
  */
 #include "client/connection/connection.h"
 #include "client/deploy/upload.h"
@@ -16,7 +16,8 @@ struct identity_told;
 
 struct kith;
 
-/* The commands of add-ons that this program has. For NULL it executes kith-bus or kith-earn with the same arguments. */
+/* The handlers of the add-ons that are linked in. For a NULL handler, the process executes kith-bus or kith-earn
+ * with the same arguments. */
 struct add_ons {
     int (*bus)(struct kith *k);
     int (*earn)(struct kith *k);
@@ -26,49 +27,50 @@ struct kith {
     struct add_ons add_ons;
     const struct verb *verb;
     struct args args;
-    char **argv; /* as main() has it */
+    char **argv; /* as passed to main() */
     struct connection conn;
     struct kith_context context; /* its name is NULL if there is none */
     struct upload_set uploads;
-    struct buf out;   /* what kith_print() writes */
-    struct arena mem; /* of answers; a loop resets it between requests */
+    struct buf out;   /* pending output for kith_print() */
+    struct arena mem; /* owns responses; polling loops reset it between requests */
 };
 
+/* One command of the command line. */
 struct verb {
     const char *name;  /* one word or two: "token new" */
-    const char *words; /* what follows it, for people: "NAME N" */
+    const char *words; /* argument synopsis for help: "NAME N" */
     int words_min, words_max;
-    flag_set flags;      /* FLAG_BIT()s it takes, beyond FLAGS_EVERYWHERE */
+    flag_set flags;      /* accepted FLAG_BIT()s, in addition to FLAGS_GLOBAL */
     const char *summary; /* one line that starts with an imperative */
     const char *help;    /* more lines, or NULL */
     const char *example; /* a whole command line; NULL only for internal commands */
     int (*run)(struct kith *k);
 };
 
-#define CHANGE_NAMES_MAX 64 /* services that one verb changes */
+#define CHANGE_NAMES_MAX 64 /* services that one command can change */
 
 /* Runs the command line. Returns the exit status. */
 int kith_main(int argc, char **argv, struct add_ons add_ons);
 
 size_t kith_verb_count(void);
 const struct verb *kith_verb_at(size_t i);
-/* NULL: there is none. */
+/* Returns NULL for an unknown name. */
 const struct verb *kith_verb_named(const char *name);
 
-/* How this verb's answers are shown: as -o says, with colours where a person sees them. */
+/* Returns the output style: the format of -o, with colours if the terminal supports them. */
 struct view_style kith_style(const struct kith *k, enum view_shape shape);
 
-/* Writes k->out to stdout and empties it. KITH_FAILED when stdout does not take it, KITH_UNREAD when nobody reads
- * it. */
+/* Writes k->out to stdout and clears it. Returns KITH_DONE, KITH_BROKEN_PIPE if the reader has exited, or
+ * KITH_FAILED after another write error. */
 int kith_print(struct kith *k);
 
-/* Reports a usage error of the command: see kith_misused(). */
+/* Reports a usage error of the command: see kith_usage_error(). */
 #define kith_usage(k, ...) ((void)(k), kith_misused(__VA_ARGS__))
 
-/* The verb's word number i; NULL when there is none. */
+/* Returns positional argument i, or NULL if it is absent. */
 const char *kith_word(const struct kith *k, int i);
 
-/* The groups, in the order of cmd/kith/verbs.c. */
+/* The command handlers for the tables of cmd/kith/verbs.h. */
 int kith_status(struct kith *k);
 int kith_doctor(struct kith *k);
 int kith_members(struct kith *k);
@@ -172,7 +174,7 @@ int kith_bridges(struct kith *k);
 int kith_bridge_new(struct kith *k);
 int kith_bridge_join(struct kith *k);
 int kith_bridge_export(struct kith *k);
-int kith_bridge_export_here(struct kith *k); /* without a look at the message bus */
+int kith_bridge_export_here(struct kith *k); /* does not check the names on the message bus */
 int kith_bridge_rm(struct kith *k);
 int kith_bridge_probe(struct kith *k); /* probe @NAME */
 int kith_standby(struct kith *k);
@@ -201,7 +203,8 @@ int kith_role_rm(struct kith *k);
 int kith_login(struct kith *k);
 int kith_logout(struct kith *k);
 int kith_whoami(struct kith *k);
-int kith_show_identity(struct kith *k, const struct identity_told *who); /* as that does */
+/* Prints like `kith whoami`. */
+int kith_show_identity(struct kith *k, const struct identity_told *who);
 int kith_can(struct kith *k);
 int kith_key_new(struct kith *k);
 int kith_key_renew(struct kith *k);

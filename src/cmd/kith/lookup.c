@@ -1,4 +1,4 @@
-/* The verbs that read this host's lookup file, and ask no peer: lookup, and watch service. */
+/* `kith lookup` and `kith watch service`. They read the local lookup file, and send no request to a daemon. */
 #include "cmd/kith/kith.h"
 #include "formats/view/view.h"
 #include "kith/kith.h"
@@ -11,13 +11,13 @@
 
 #define TRIES 8 /* the list may grow between counting and copying */
 
-struct looked { /* a service as it was read */
+struct looked {
     struct kith_endpoint *list;
     int count;
     int64_t age_us;
 };
 
-/* All endpoints, however many; or a kith_error. */
+/* Reads all endpoints, and grows the list as needed. Returns 0 or a kith_error. */
 static int look(struct kith_reader *reader, const char *service, struct looked *ret)
 {
     int max = 0;
@@ -34,7 +34,7 @@ static int look(struct kith_reader *reader, const char *service, struct looked *
     return 0;
 }
 
-/* As `kith endpoints` lists them; the age on stderr, so that stdout is the same thing for programs. */
+/* Prints like `kith endpoints`. The age goes to stderr, so that scripts get the same format on stdout. */
 static int print(struct kith *k, const struct looked *looked)
 {
     struct endpoint_info *items = arena_array(&k->mem, (size_t)looked->count, sizeof(*items));
@@ -81,7 +81,7 @@ int kith_show_lookup(struct kith *k)
     return status;
 }
 
-/* A service that is gone may come back: the watch goes on. */
+/* Keeps watching a removed service, because it may be created again. */
 int kith_watch_service(struct kith *k)
 {
     struct kith_reader *reader = open_reader(k);

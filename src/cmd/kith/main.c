@@ -1,4 +1,4 @@
-/* kith: the command line. It links no add-on, because their libraries would make every start half as long again. */
+/* kith: the command line. It links no add-on, because their libraries would add 50 % to its startup time. */
 #include "cmd/kith/kith.h"
 
 int main(int argc, char **argv)

@@ -1,4 +1,4 @@
-/* The verb `messages`: where the message bus is, and a key for it. */
+/* `kith messages`: shows the addresses of the message bus, or writes credentials for it. */
 #include "addons/bus/server/bus_growing.h"
 #include "client/connection/operator_dir.h"
 #include "cmd/kith/ask.h"
@@ -27,7 +27,7 @@ static void print_list(struct buf *out, const struct bytes *items, uint32_t n)
         buf_printf(out, "%s" BYTES_FMT, i ? "," : "", BYTES_ARG(items[i]));
 }
 
-/* As NATS's own command line takes them, and mosquitto's. */
+/* Prints example commands for the NATS CLI and mosquitto_sub. */
 static void print_examples(struct kith *k, const char *folder, const struct bus *says)
 {
     buf_str(&k->out, "nats --server ");
@@ -55,7 +55,7 @@ static int write_key(struct kith *k, const char *folder, const char *service,
 {
     if (!says->key.len)
         return kith_failed("this host does not have the cluster's keys yet: try again");
-    if (service && !bytes_equal_str(says->user, service)) /* it would be a key to everything */
+    if (service && !bytes_equal_str(says->user, service)) /* the key would have all permissions */
         return kith_failed(
             "the daemon of this host is too old to issue a service's key: upgrade it");
     int status = write_one(k, folder, "messages.nk", says->key);
@@ -77,7 +77,8 @@ static int write_key(struct kith *k, const char *folder, const char *service,
     return kith_print(k);
 }
 
-/* The key of the token, also for what --topics and --streams name. NULL: *ret_status, and it has been said. */
+/* Requests a bus key for the caller's token, including the objects of --topics and --streams. On failure, prints the
+ * error, sets *ret_status and returns NULL. */
 static const struct bus *ask_own_key(struct kith *k, int *ret_status)
 {
     struct access_rule needs[2 * NAMED_EACH];

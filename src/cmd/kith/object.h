@@ -8,14 +8,14 @@
 
 #include <jansson.h>
 
-/* -o json or yaml; otherwise it is text for people, which the verb writes itself. */
+/* True for -o json or yaml. Otherwise the command writes its own text output. */
 bool object_wanted(const struct kith *k);
 
-/* Adds it to k->out and lets go of it. */
+/* Appends the object to k->out, and releases the reference. */
 void object_show(struct kith *k, json_t *object);
 
-/* Print an array of objects as a table with these columns, which end with NULL, and one object as a list of its fields.
- * With -o json or yaml they print the value itself. Both take over the reference, and return an exit status. */
+/* Print an array of objects as a table with these columns (NULL-terminated), or one object as a list of its fields.
+ * With -o json or yaml they print the value itself. Both release the reference, and return an exit status. */
 int object_show_rows(struct kith *k, json_t *rows, const char *const *columns);
 int object_show_fields(struct kith *k, json_t *object);
 

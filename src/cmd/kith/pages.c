@@ -8,7 +8,7 @@
 
 #include <string.h>
 
-/* ---- what the tables say ---- */
+/* ---- the list of commands ---- */
 
 struct listing { /* the commands that users see, in the order of their groups */
     const struct verb **verbs;
@@ -50,7 +50,7 @@ static bool is_repeated(const struct listing *all, size_t at)
     return false;
 }
 
-/* What a verb is about, so that a shell can ask for the names there are; NULL: something else. */
+/* Returns what the shell should complete as the command's arguments: "files", "members", "services" or NULL. */
 static const char *names_of(const struct verb *verb)
 {
     if (strncmp(verb->words, "FILE", 4) == 0 || strstr(verb->words, "TOKENFILE"))
@@ -140,7 +140,7 @@ static void bash(struct buf *out, const struct listing *all)
 
 /* ---- zsh and fish ---- */
 
-/* Between quotes of either shell. */
+/* Writes text for use inside single quotes: an apostrophe becomes a typographic one. */
 static void quote(struct buf *out, const char *text)
 {
     for (const char *c = text; *c; c++) {

@@ -1,4 +1,4 @@
-/* The verbs about endpoints that Kith did not start: register and deregister. */
+/* `kith register` and `kith deregister`, for endpoints that Kith did not start. */
 #include "cmd/kith/ask.h"
 #include "formats/spec/units.h"
 
@@ -6,7 +6,7 @@
 
 #define TAGS_MAX REGISTER_ENDPOINT_TAGS_MAX_ITEMS
 
-/* ADDR:PORT, [ADDR]:PORT or :PORT. False: it is none of these. */
+/* Parses ADDR:PORT, [ADDR]:PORT or :PORT. Returns false for other text. */
 static bool read_endpoint(const char *text, struct bytes *ret_addr, uint64_t *ret_port)
 {
     const char *colon = strrchr(text, ':');
@@ -19,7 +19,7 @@ static bool read_endpoint(const char *text, struct bytes *ret_addr, uint64_t *re
     if (len >= 2 && text[0] == '[' && text[len - 1] == ']')
         *ret_addr = bytes_of(text + 1, len - 2);
     else if (memchr(text, ':', len))
-        return false; /* IPv6 without brackets: where does the port begin? */
+        return false; /* IPv6 without brackets makes the port ambiguous */
     else
         *ret_addr = bytes_of(text, len);
     return true;

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-/* A host of an earlier release does not answer get_stacks at all. */
+/* A host of an earlier release does not respond to get_stacks at all. */
 #define REQUEST_MS 2000
 
 static bool is_one_of(const struct kith *k, const char *verbs)
@@ -22,14 +22,14 @@ static bool is_one_of(const struct kith *k, const char *verbs)
     return false;
 }
 
-/* For these, -p names a stack that need not exist, and no word is a service. */
+/* For these commands, -p names a stack that need not exist, and no argument is a service. */
 static bool is_about_stack(const struct kith *k)
 {
     return (k->verb->flags & FLAG_BIT(FLAG_COMPOSE_FILE)) ||
            is_one_of(k, " volume create volume import import compose push ");
 }
 
-/* How many of the first words name services. */
+/* Returns how many leading arguments are service names. */
 static int count_names(const struct kith *k)
 {
     if (!k->verb || !(k->verb->flags & FLAG_BIT(FLAG_STACK)) || is_about_stack(k) ||
@@ -38,13 +38,13 @@ static int count_names(const struct kith *k)
     return is_one_of(k, " logs restart rm start stop ") ? k->args.words_n : 1;
 }
 
-/* Of SERVICE or SERVICE/SLOT. */
+/* Returns SERVICE of SERVICE or SERVICE/SLOT. */
 static struct bytes service_part(const char *word)
 {
     return bytes_of(word, strcspn(word, "/"));
 }
 
-/* The word with the full name; NULL: the stack has no such service. */
+/* Returns the argument with the service's full name, or NULL if the stack has no such service. */
 static const char *in_stack(const struct stack_info *stack, const char *word, struct arena *mem)
 {
     for (uint32_t i = 0; i < stack->services_n; i++) {
@@ -55,7 +55,7 @@ static const char *in_stack(const struct stack_info *stack, const char *word, st
     return NULL;
 }
 
-/* NULL: the host did not tell. */
+/* Returns NULL if the request fails. */
 static const struct stack_list *list_stacks(struct kith *k, const char *name, int timeout_ms)
 {
     if (strlen(name) > GET_STACKS_STACK_MAX)
@@ -65,7 +65,7 @@ static const struct stack_list *list_stacks(struct kith *k, const char *name, in
     return a.result == KITH_CLIENT_OK && a.kind == WIRE_STACK_LIST ? a.answer : NULL;
 }
 
-/* A service that the caller may not see does not count. */
+/* A service that the caller has no permission to see is treated as absent. */
 static bool is_full_name(struct kith *k, const char *word)
 {
     struct get_services request = {.service = service_part(word)};
@@ -152,7 +152,7 @@ int short_names_resolve(struct kith *k, struct arena *mem)
     return KITH_DONE;
 }
 
-/* NULL: no stack has it, or several do, which is then said. */
+/* Returns the full name if exactly one stack has the service, otherwise NULL. Prints a hint if several do. */
 static const char *only_match(struct kith *k, const struct stack_list *all, const char *word)
 {
     const char *match = NULL;

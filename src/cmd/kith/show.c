@@ -1,4 +1,4 @@
-/* The verbs that only look. */
+/* Simple read-only commands. */
 #include "cmd/kith/ask.h"
 #include "cmd/kith/deploy/files.h"
 
@@ -27,7 +27,7 @@ static int by_state(const void *a, const void *b)
     return x->state != y->state ? (int)x->state - (int)y->state : by_name(a, b);
 }
 
-/* What is not known comes last. */
+/* An unknown RTT sorts last. */
 static uint64_t nearness(const struct member_info *m)
 {
     uint64_t rtt_us = m->rtt_us > 0 ? m->rtt_us : m->rtt_estimate_us;

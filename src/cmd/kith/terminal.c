@@ -33,7 +33,7 @@ unsigned terminal_lines(void)
     return lines > 10 ? lines : 10;
 }
 
-/* As setlocale(3) would choose. */
+/* Uses the same precedence as setlocale(3). */
 bool terminal_has_blocks(void)
 {
     static const char *const names[] = {"LC_ALL", "LC_CTYPE", "LANG"};

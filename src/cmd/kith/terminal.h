@@ -6,7 +6,7 @@
 bool terminal_is_there(void);
 unsigned terminal_columns(void); /* at least 40 */
 unsigned terminal_lines(void);   /* at least 10 */
-bool terminal_has_blocks(void);  /* it shows UTF-8, as its locale says */
-bool terminal_has_colours(void); /* and nobody has set NO_COLOR */
+bool terminal_has_blocks(void);  /* true in a UTF-8 locale */
+bool terminal_has_colours(void); /* respects NO_COLOR and TERM=dumb */
 
 #endif

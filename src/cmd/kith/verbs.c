@@ -1,4 +1,4 @@
-/* The verbs about services and hosts, with what each takes, and the list of all verbs. */
+/* The main command table (services, hosts, monitoring and others), and the lookup across all tables. */
 #include "cmd/kith/verbs.h"
 #include "cmd/kith/hosts/setup.h"
 #include "cmd/kith/pages.h"

@@ -14,7 +14,7 @@ extern const struct verb_table verbs_of_backups, verbs_of_bus, verbs_of_certs, v
     verbs_of_images, verbs_of_ingress, verbs_of_keys, verbs_of_stacks, verbs_of_telemetry,
     verbs_of_trust, verbs_of_volumes;
 
-/* The file of --ca-cert, in k->mem. KITH_DONE, or KITH_FAILED after a message. */
+/* Reads the file of --ca-cert into k->mem. Returns KITH_DONE, or prints an error and returns KITH_FAILED. */
 int verbs_read_ca_certificates(struct kith *k, const char *path, struct bytes *ret);
 
 #endif

@@ -20,7 +20,7 @@
 #include <string.h>
 
 #define READ_MS ((int)(BACKUP_READ_TIME / KITH_MS) + 5000)
-#define DOWN_US (2 * BACKUP_SILENCE) /* by then the host has given up, too */
+#define DOWN_US (2 * BACKUP_SILENCE) /* by then the unreachable host has aborted, too */
 
 static struct bytes optional(const char *text)
 {
@@ -137,7 +137,7 @@ static int init(struct kith *k)
 
 /* ---- requests ---- */
 
-struct target { /* SERVICE or SERVICE/SLOT, in the command line */
+struct target { /* the argument SERVICE or SERVICE/SLOT */
     struct bytes service, slot;
 };
 
@@ -153,7 +153,7 @@ static bool is_meant(const struct backup_info *info, struct target target)
     return !target.slot.len || bytes_equal(info->slot, target.slot);
 }
 
-/* Why the outcome of this slot will never show; NULL: it may. */
+/* Returns why this slot will never report an outcome for the request, or NULL if it has or still may. */
 static const char *why_lost(const struct backup_info *info, const struct ulid *id, bool is_late)
 {
     if (ulid_equal(&info->request, id) && info->outcome != BACKUP_OUTCOME_PENDING)

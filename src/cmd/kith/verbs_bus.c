@@ -1,4 +1,4 @@
-/* The verbs of the message bus: queues, streams, rules and calls. */
+/* The command table of the message bus: queues, streams, stream rules and RPC. */
 #include "cmd/kith/verbs.h"
 
 static const struct verb verbs[] = {

@@ -57,8 +57,8 @@ static int list(struct kith *k)
     for (uint32_t i = 0; i < n; i++) {
         struct kith_context c;
 
-        contexts_load(&c, base,
-                      names[i]); /* one that cannot be read has no hosts; `show` says why */
+        /* An unreadable context is listed without hosts; `show` reports the error. */
+        contexts_load(&c, base, names[i]);
         json_array_append_new(all, describe(k, &c));
         buf_printf(&k->out, "%-*s  %-7s  ", width, c.name, strcmp(c.name, current(k)) ? "" : "*");
         print_hosts(k, &c);

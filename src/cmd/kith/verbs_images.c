@@ -1,4 +1,4 @@
-/* `kith images` and `kith images login`. */
+/* `kith images` and its subcommands. */
 #include "cmd/kith/access/secrets.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/verbs.h"

@@ -12,7 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* NULL: the error has been printed. */
+/* Prints the error and returns NULL on failure. */
 static const struct keys_changed *request(struct kith *k, enum key_op_kind kind, struct bytes value,
                                           int *ret_status)
 {

@@ -43,7 +43,7 @@ static int remove_volumes(struct kith *k, struct bytes stack)
     return status;
 }
 
-/* Names each volume that is kept or deleted. */
+/* Deletes the stack's volumes if --volumes is given, and prints each volume that is kept or deleted. */
 static int settle_volumes(struct kith *k, const struct stack_info *stack)
 {
     bool removes = args_has(&k->args, FLAG_VOLUMES);

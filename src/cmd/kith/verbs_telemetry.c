@@ -47,7 +47,7 @@ static void read_endpoint(struct telemetry_settings *s, const char *text)
     *signals[i].url = bytes_str(is_off(text) ? "" : text);
 }
 
-/* Removes the header of this name from the list, and appends `header` if `adds`. */
+/* Removes the header of this name from the list. If `adds` is set and `header` has a value, appends it. */
 static void replace_header(const struct pair **list, uint32_t *n, struct pair header, bool adds,
                            struct arena *mem)
 {

@@ -1,4 +1,4 @@
-/* The verbs about whom a cluster trusts: bridges, roles, tokens and keys. */
+/* The command table for federation and security: bridges, realms, roles, tokens, the audit log and keys. */
 #include "cmd/kith/access/audit.h"
 #include "cmd/kith/verbs.h"
 

@@ -1,6 +1,6 @@
 /*
- * kithd: the daemon of one host. This file only wires: it reads flags, opens the data folder, makes
- * the parts of src/daemon and the start event, runs the loop, and takes everything apart again.
+ * kithd: the daemon of one host. This file has only the wiring: it reads the flags, opens the data directory, creates
+ * the components of src/daemon and the start event, runs the event loop, and shuts everything down.
  */
 #include "api/consul/consul_event.h"
 #include "api/consul/consul_routes.h"
@@ -48,11 +48,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define SOCKET_PATH_MAX 107 /* bytes the kernel takes for a socket's path */
+#define SOCKET_PATH_MAX 107 /* the kernel's limit for a Unix socket path */
 
-/* ---- opening ---- */
+/* ---- startup ---- */
 
-/* kith-run stands beside kithd, or where an installation has the programs that nobody calls by hand. */
+/* kith-run is next to kithd, or in the installation's libexec directory. */
 static char *find_kith_run(struct arena *mem)
 {
     char self[4096];
@@ -66,7 +66,8 @@ static char *find_kith_run(struct arena *mem)
                                      : arena_printf(mem, "%s/../libexec/kith/kith-run", self);
 }
 
-/* Every connection costs a few descriptors: take what the system allows. Services get what was before. */
+/* Each connection needs a few descriptors, so raise the soft limit to the hard limit. Services get the original
+ * limit. */
 static void raise_limits(struct daemon *d)
 {
     if (getrlimit(RLIMIT_NOFILE, &d->files) == 0) {
@@ -81,8 +82,8 @@ static int open_signals(void)
     sigemptyset(&set);
     sigaddset(&set, SIGTERM);
     sigaddset(&set, SIGINT);
-    sigaddset(&set, SIGHUP);            /* HTTP's thread takes it */
-    sigprocmask(SIG_BLOCK, &set, NULL); /* before any thread: they all inherit it */
+    sigaddset(&set, SIGHUP);            /* handled by the HTTP thread */
+    sigprocmask(SIG_BLOCK, &set, NULL); /* before any thread starts, so all inherit the mask */
     sigdelset(&set, SIGHUP);
     signal(SIGPIPE, SIG_IGN);
     return signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
@@ -105,7 +106,7 @@ static void warn_of_remote(const char *dir)
                  dir, kind);
 }
 
-/* The default is for a first look, by one host alone. */
+/* The default loopback address is only for trying Kith on a single host. */
 static void warn_of_loopback(const struct flags *f)
 {
     if (!f->insecure && f->bind_by_default)
@@ -124,7 +125,8 @@ static int open_folder(struct daemon *d)
         return 1;
     }
     warn_of_remote(data);
-    chmod(data, 0711); /* services pass through to their own folders; all files here are private */
+    /* Services must reach their own subdirectories; the files here are private. */
+    chmod(data, 0711);
     if (strcmp(d->flags.socket, FLAGS_SOCKET) == 0)
         mkdir("/run/kith", 0711);
     if (strlen(d->flags.socket) > SOCKET_PATH_MAX) {
@@ -146,7 +148,7 @@ static int open_folder(struct daemon *d)
     return 0;
 }
 
-/* 0; or 1, and *why says what is wrong with it. */
+/* Returns 0, or 1 with the error in *why. */
 static int read_token(struct daemon *d, struct buf *why)
 {
     struct buf text = {0};
@@ -159,14 +161,14 @@ static int read_token(struct daemon *d, struct buf *why)
     int rc = token_from_text(&d->token, buf_bytes(&text));
     keys_wipe(text.data, text.len);
     buf_deinit(&text);
-    if (rc == 0) /* whether it has expired is for the machine to say */
+    if (rc == 0) /* the state machine checks the expiry */
         rc = token_open(&d->opened, &grant, buf_bytes(&d->token), /* wall_ms= */ 0, &d->mem);
     if (rc != 0)
         buf_printf(why, "%s: %s", d->flags.token, token_problem_text(rc));
     return rc != 0;
 }
 
-/* Whoever has joined needs it no more: then it may have expired, or be gone. */
+/* A host that has already joined no longer needs the token, so it may have expired or been deleted. */
 static int open_token(struct daemon *d, struct event_start *s)
 {
     struct buf why = {0};
@@ -199,7 +201,7 @@ static int open_transport(struct daemon *d)
     return transport_start(d->parts.transport);
 }
 
-/* The address that ns.DOMAIN has: where others reach this host. */
+/* Sets the address of ns.DOMAIN to this host's advertised address. */
 static void fill_own_address(struct zone_config *zone, const char *address)
 {
     zone->family = inet_pton(AF_INET, address, zone->addr) == 1    ? AF_INET
@@ -286,11 +288,11 @@ static int open_dns(struct daemon *d)
     return 0;
 }
 
-/* All that HTTP answers. */
 static const struct route_table *const http_routes[] = {&consul_routes, &native_routes, &web_routes,
                                                         NULL};
 
-/* Insecure without loopback would let whoever reaches the port change everything: flags_read() has looked at that. */
+/* With --insecure there is no token, so any client could change everything. flags_read() has ensured that the
+ * addresses are loopback in that case. */
 static int open_http(struct daemon *d)
 {
     struct buf why = {0};
@@ -358,7 +360,8 @@ static void open_history(struct daemon *d)
     d->parts.recorder = recorder_new(&d->history.config);
 }
 
-/* The mesh looks at them, too, but begins with the first service that has it, and that may be in weeks. */
+/* Checks the ingress certificates at startup. The mesh checks them too, but starts only with the first mesh service,
+ * which may be weeks later. */
 static void look_at_certificates(const struct mesh_actor_config *mesh)
 {
     struct entry_certs papers;
@@ -419,11 +422,11 @@ static void close_all(struct daemon *d)
 {
     mail_stop(&d->parts.checks);
     mail_stop(&d->parts.procs);
-    mail_stop(&d->parts.writer);   /* writes what it was given first */
-    mail_stop(&d->told.actor);     /* it passes on to HTTP */
-    mail_stop(&d->parts.recorder); /* it counts what HTTP and DNS answer */
+    mail_stop(&d->parts.writer);   /* flushes its pending writes first */
+    mail_stop(&d->told.actor);     /* before HTTP, which it feeds */
+    mail_stop(&d->parts.recorder); /* before HTTP and DNS, whose counters it reads */
     history_file_close(d->history.config.file);
-    http_stop(d->http); /* it shows DNS's metrics */
+    http_stop(d->http); /* before DNS, whose metrics it serves */
     dns_stop(d->dns);
     listener_watch_deinit(&d->listeners);
     transport_free(d->parts.transport);
@@ -481,22 +484,23 @@ static int run(struct daemon *d)
     return code;
 }
 
-/* Memory of this size goes back to the system when it is freed. By itself malloc() keeps ever larger pieces on its
- * heaps: after a join to 172,000 instances those held 30 bytes for each. */
+/* Allocations of this size use mmap(), so freeing them returns memory to the system. By default malloc() keeps
+ * raising the threshold: after joining a cluster with 172,000 instances, its heaps retained 30 bytes per instance. */
 #define LARGE_BYTES (128 * 1024)
-/* What is free at the heap's end stays up to so much: a burst of changes takes and frees a few hundred KiB many times a
- * second, and each time cost a call, the pages anew and a message to the other processors. */
+/* Free space that stays at the top of the heap. A burst of changes allocates and frees a few hundred KiB many times
+ * a second, and each trim would cost a system call, page faults and a TLB shootdown. */
 #define SPARE_BYTES (512 * 1024)
 
 static void shape_heap(void)
 {
     mallopt(M_MMAP_THRESHOLD, LARGE_BYTES);
     mallopt(M_TRIM_THRESHOLD, SPARE_BYTES);
-    /* Beside a sanitizer's heap the system's is made by the first call, which two threads may not do at once. */
+    /* Under a sanitizer, glibc's heap is initialised by the first such call, which two threads must not make
+     * concurrently. */
     malloc_trim(/* pad= */ 0);
 }
 
-/* What was asked for instead of a daemon. False: nothing. */
+/* Writes the output of --help, --version and similar flags. Returns false if none was given. */
 static bool tell(const struct flags *flags, struct buf *out)
 {
     if (flags->help)
@@ -527,7 +531,7 @@ int main(int argc, char **argv)
     struct buf text = {0};
     char notify_socket[PATH_MAX] = "";
     int code = 0;
-    (void)prctl(PR_SET_NAME, "kithd", 0, 0, 0); /* "exe", where it began anew from /proc/self/exe */
+    (void)prctl(PR_SET_NAME, "kithd", 0, 0, 0); /* else "exe" after a re-exec of /proc/self/exe */
     keys_init();
     if (flags_read(&d.flags, argc, argv, &d.mem, &text) != 0) {
         fprintf(stderr, "kithd: %s", buf_cstr(&text));
@@ -536,7 +540,7 @@ int main(int argc, char **argv)
         fputs(buf_cstr(&text), stdout);
     } else {
         pid1_divide(argv);
-        umask(077); /* of all threads, so before there are any, and never changed */
+        umask(077); /* process-wide: set once, before any thread starts */
         log_set_level(d.flags.log_level);
         if (d.flags.twice != NULL)
             log_line(LOG_WARN_, "%s is given more than once: the last value is used",
@@ -545,10 +549,10 @@ int main(int argc, char **argv)
         take_notify_socket(notify_socket);
         raise_limits(&d);
         shape_heap();
-        zsys_handler_set(NULL); /* signals are the loop's */
-        zsys_set_io_threads(0); /* czmq's own context joins threads only */
-        zsys_set_pipehwm(
-            0); /* what the peer's thread gives to others never waits (daemon/actor_message.h) */
+        zsys_handler_set(NULL); /* the event loop handles signals */
+        zsys_set_io_threads(0); /* czmq's context has only inproc sockets */
+        /* Sends from the state machine's thread must never block (daemon/actor_message.h). */
+        zsys_set_pipehwm(0);
         d.signal_fd = open_signals();
         code = run(&d);
     }

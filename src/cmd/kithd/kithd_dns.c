@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define DNS_PORT "53" /* of servers that are given without */
+#define DNS_PORT "53" /* default port of --dns-forward */
 
 const struct flag kithd_dns_flags[] = {
     {"--dns", "ADDR:PORT", "DNS listen address, or none (default: --bind, at --port-base + 3)"},
@@ -102,7 +102,7 @@ static int read_rate_of(struct flags_dns *f, struct bytes text, struct arena *me
     return 1;
 }
 
-/* ADDR[:PORT] as ADDR:PORT. */
+/* Normalises ADDR[:PORT] to ADDR:PORT. */
 static const char *server_address(struct bytes text, struct arena *mem)
 {
     const char *s = arena_str(mem, text);

@@ -1,6 +1,6 @@
 #ifndef KITH_CMD_KITHD_DNS_H
 #define KITH_CMD_KITHD_DNS_H
-/* kithd's flags about DNS. */
+/* Parses and validates kithd's DNS settings. */
 #include "api/dns/dns.h"
 #include "cmd/kithd/kithd_given.h"
 #include "lib/base/arena.h"
@@ -10,28 +10,30 @@
 #define DNS_DOMAIN_OF_CONSUL "consul"
 #define DNS_TTL_S            1
 #define DNS_TTL_MAX_S        86400
-#define DNS_RATE             5000 /* answers a second to one network */
+#define DNS_RATE             5000 /* responses per second to one network */
 
 struct flags_dns {
     const char *addresses[CONFIG_MAX_DNS]; /* ADDR:PORT */
     uint32_t addresses_n;
-    bool by_default; /* nobody said so: a port that is taken is no reason to end */
+    bool by_default; /* no address was configured, so a bind failure is not fatal */
     const char *forwards[CONFIG_MAX_FORWARDS]; /* ADDR:PORT */
     uint32_t forwards_n;
     struct domain domains[QUERY_NAME_DOMAINS_MAX];
-    const char *names[QUERY_NAME_DOMAINS_MAX]; /* the same as text */
+    const char *names[QUERY_NAME_DOMAINS_MAX]; /* `domains` as strings */
     unsigned domains_n;
     uint32_t ttl_s, rate;
+    /* `near`: order endpoints by proximity. `rate_own`: the rate limit also applies to local clients. */
     bool near, rate_own;
 };
 
 extern const struct flag kithd_dns_flags[];
 extern const size_t kithd_dns_flags_n;
 
-/* Takes from the file what no flag has said. */
+/* Fills the settings that no flag has set from the file. */
 void kithd_dns_merge(struct config *c, const struct config *file);
 
-/* `otherwise`: where it is answered when nobody says so, NULL: nowhere. 0, or 1 with what to write instead in *why. */
+/* `default_addr` is the listen address if none is configured, or NULL to disable DNS then. Returns 0, or 1 with the
+ * error in *why. */
 int kithd_dns_read(struct flags_dns *ret, const struct config *c, const char *otherwise,
                    struct arena *mem, struct buf *why);
 

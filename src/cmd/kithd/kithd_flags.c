@@ -20,9 +20,9 @@
 #define PORTS_DEFAULT PORT_TEXT(PORT_SERVICE_FIRST) "-" PORT_TEXT(PORT_SERVICE_LAST)
 #define USER_DEFAULT  "nobody"
 #define BACK_DEFAULT  (60 * KITH_SEC)
-#define DEVICES_MAX   16 /* of a host */
+#define DEVICES_MAX   16 /* per host */
 #define IMAGE_DEFAULT (UINT64_C(10) << 30)
-#define FLAGS_MAX     64 /* names of flags; there are fewer */
+#define FLAGS_MAX     64 /* more than the number of flags */
 
 /* ---- the flags ---- */
 
@@ -68,7 +68,7 @@ static const struct flag table[] = {
     {"--history", "on|off", "keep a metrics history of 20 MiB (default on)"},
 };
 
-/* Those of HTTP and DNS stand between these two. */
+/* The HTTP and DNS flags are listed between these two tables. */
 static const struct flag last[] = {
     {"--log-level", "LEVEL", "debug, info, warn or error (default info)"},
     {"--sample", NULL, "print a sample configuration file that explains every key"},
@@ -83,10 +83,7 @@ static const struct flag last[] = {
 
 /* ---- tags ---- */
 
-/* The tags that this host advertises. They also state whether it may run the message bus
- * (core/control/bus/bus_service.h), and which protocols it enables for the bus. */
-
-/* "mqtt,websocket" */
+/* Returns "mqtt,websocket". Reports unknown protocols in *why. */
 static struct bytes join_doors(const struct config *c, struct arena *mem, struct buf *why)
 {
     struct buf text = {0};
@@ -104,7 +101,8 @@ static struct bytes join_doors(const struct config *c, struct arena *mem, struct
     return ret;
 }
 
-/* 0, or appends to `why` what is wrong. */
+/* Builds the tags that this host advertises. They also state whether it may run the message bus
+ * (core/control/bus/bus_service.h), and with which extra protocols. Returns 0, or 1 with the error appended to *why. */
 static int kithd_tags_read(struct flags *f, const struct config *c, struct arena *mem,
                            struct buf *why)
 {
@@ -205,7 +203,7 @@ static bool only_prints(const struct given *g)
     return g->help || g->version || g->sample || g->manual || g->markdown;
 }
 
-/* What is said for one start and is no key of the configuration; false: it is one. */
+/* Handles the flags that are not configuration keys. Returns false if the caller must apply the flag as a key. */
 static bool take_own(struct given *g, const char *name, const char *value)
 {
     g->help = g->help || strcmp(name, "--help") == 0;
@@ -240,7 +238,7 @@ static int take(struct given *g, const struct flag *f, const char *value, struct
     return 1;
 }
 
-/* As its help says, some may be. */
+/* Records the flag, and detects a repeated value unless its help has "may be repeated". */
 static void note_given(struct given *g, const struct flag *f)
 {
     uint64_t bit = 1;
@@ -251,7 +249,7 @@ static void note_given(struct given *g, const struct flag *f)
     g->flags |= bit;
 }
 
-/* Reads argv[*at], and its value, which may stand behind '=' or in the next argument. */
+/* Reads argv[*at] and its value, which follows '=' or is the next argument. */
 static int read_flag(struct given *g, char **argv, int *at, struct arena *mem, struct buf *why)
 {
     const char *arg = argv[*at];
@@ -266,7 +264,7 @@ static int read_flag(struct given *g, char **argv, int *at, struct arena *mem, s
     }
     note_given(g, f);
     if (f->value == NULL)
-        value = "true"; /* as the file has a switch */
+        value = "true"; /* a switch is a boolean key */
     else if (value == NULL)
         value = argv[*at + 1] != NULL ? argv[++*at] : "";
     return take(g, f, value, mem, why);
@@ -288,7 +286,7 @@ static void prefer(struct bytes *field, struct bytes other)
         *field = other;
 }
 
-/* Takes from the file what no flag has said. */
+/* Fills the settings that no flag has set from the file. */
 static void merge(struct config *c, const struct config *file)
 {
     prefer(&c->data, file->data);
@@ -349,7 +347,7 @@ static void merge(struct config *c, const struct config *file)
         c->port_base = file->port_base;
     c->insecure = c->insecure || file->insecure;
     c->messages = c->messages || file->messages;
-    c->doors = file->doors; /* they are no flag */
+    c->doors = file->doors; /* only the file can set these */
     c->doors_n = file->doors_n;
 }
 
@@ -380,7 +378,7 @@ static bool is_loopback(const char *addr)
     return inet_pton(AF_INET6, addr, &v6) == 1 && IN6_IS_ADDR_LOOPBACK(&v6);
 }
 
-/* Every way's address, or none: without keys whoever reaches a port may do everything. */
+/* True if every IP address is loopback. Without keys, any client that reaches a port has full access. */
 static bool all_loopback(const struct listen_list *list)
 {
     for (size_t i = 0; i < list->n; i++) {
@@ -458,7 +456,7 @@ static int read_level(struct flags *f, struct bytes text, struct arena *mem, str
     return 1;
 }
 
-/* ADDR[:PORT] as the URI of a probe ROUTER. An IPv6 address with a port stands in brackets. */
+/* Converts ADDR[:PORT] to the URI of a probe ROUTER socket. An IPv6 address with a port must be in brackets. */
 static struct bytes seed_uri(struct bytes seed, struct arena *mem)
 {
     char *s = arena_str(mem, seed);
@@ -478,7 +476,7 @@ static const char *text_or(struct bytes text, const char *other, struct arena *m
     return text.len > 0 ? arena_str(mem, text) : other;
 }
 
-/* Services get paths of these folders, and have other working directories. */
+/* Services get paths in these directories, and have other working directories. */
 static const char *absolute(const char *path, struct arena *mem)
 {
     char *here = path[0] == '/' ? NULL : getcwd(NULL, 0);

@@ -13,24 +13,25 @@
 #include "lib/base/arena.h"
 #include "lib/base/buf.h"
 
-#define FLAGS_DATA   "/var/lib/kith"
-#define FLAGS_SOCKET "/run/kith/kithd.sock" /* with the default data folder; else DATA/kithd.sock */
+#define FLAGS_DATA "/var/lib/kith"
+/* With the default data directory; else DATA/kithd.sock. */
+#define FLAGS_SOCKET "/run/kith/kithd.sock"
 
-struct flags { /* texts live in the arena it was read with, or in argv */
+struct flags { /* strings point into the arena of flags_read(), or into argv */
     bool help, version, sample, manual, markdown;
-    const char
-        *twice; /* a flag that was given more than once, and the last one counts; NULL: none */
+    const char *twice; /* A flag that was repeated, so that only its last value applies; or NULL. */
     const char *data, *name;
-    const char *bind, *advertise; /* the first addresses of: */
+    const char *bind, *advertise; /* the first addresses of the two lists below */
     struct listen_list binds, advertised;
     const char *socket;
-    const char *lookups;      /* folder that applications read, see daemon/store/lookup_file.h */
-    const char *lookup_group; /* who may; NULL: everybody on the host */
+    const char *lookups;      /* directory that applications read, see daemon/store/lookup_file.h */
+    const char *lookup_group; /* who may read it; NULL: all local users */
     struct flags_http http;
     struct flags_dns dns;
-    const char *token;   /* path; NULL: none */
-    const char *restore; /* path of a backup; NULL: none. A flag only: it is for one start */
-    const char *user;    /* of services that name none; "" when the daemon does not run as root */
+    const char *token; /* path; NULL: none */
+    /* Path of a backup, or NULL. It applies to one start, so the file has no such key. */
+    const char *restore;
+    const char *user;          /* default user of services; "" unless the daemon runs as root */
     const struct bytes *seeds; /* URIs */
     uint32_t seeds_n;
     const struct pair *tags;
@@ -40,11 +41,11 @@ struct flags { /* texts live in the arena it was read with, or in argv */
     kith_time conflicts_us; /* 0: the default */
     kith_time horizon_us;   /* 0: the default */
     kith_time vote_away_us; /* 0: the default */
-    kith_time back_us;      /* after SIGTERM it is expected back within so long */
+    kith_time back_us;      /* how long other hosts wait for a restart after SIGTERM */
     uint64_t fold_bytes;    /* 0: the default (daemon/store/store.h) */
     const char *hook;       /* NULL: none */
-    uint64_t stream_rate;   /* bytes a second */
-    uint64_t image_bytes;   /* of a container's image, at most */
+    uint64_t stream_rate;   /* bytes per second */
+    uint64_t image_bytes;   /* maximum size of a container image */
     struct host_shares shares;
     uint16_t port_base, port_low, port_high;
     struct network_range network_range; /* zero: the default, as for the next two */
@@ -53,8 +54,8 @@ struct flags { /* texts live in the arena it was read with, or in argv */
     enum log_level log_level;
 };
 
-/* 0, or 1: *why says, in lines, what is wrong and what to write instead. Reads the configuration
- * file and the host's name; nothing else. */
+/* Returns 0, or 1 with error messages in *why. Reads the configuration file and properties of the host, and changes
+ * nothing. */
 int flags_read(struct flags *ret, int argc, char **argv, struct arena *mem, struct buf *why);
 
 void flags_help(struct buf *out);

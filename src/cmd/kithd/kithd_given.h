@@ -3,12 +3,12 @@
 /* Shared by the files that parse kithd's flags: the definition of a flag, and which flags were given. */
 #include "formats/spec/config.h"
 
-/* What has been given, before defaults; a flag and a key of the file fill the same fields. */
+/* The explicit settings, before defaults are applied. A flag and its key in the file fill the same field. */
 struct given {
     struct config config;
     const char *file, *restore;
     bool help, version, sample, manual, markdown;
-    uint64_t flags;    /* a bit for each flag that has been given, by flags_at() */
+    uint64_t flags;    /* bit i is set if flags_at(i) was given */
     const char *twice; /* see struct flags */
 };
 

@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-#define HTTPS          "https://" /* before an address: speak TLS there */
+#define HTTPS          "https://" /* address prefix that enables TLS */
 #define DATACENTER     "kith"
 #define DATACENTER_MAX 63
 
@@ -55,8 +55,7 @@ void kithd_http_merge(struct config *c, const struct config *file)
 
 /* ---- checks and defaults ---- */
 
-/* One address; `tls`: there is a certificate. Without keys there is no token either, so other hosts must not reach
- * it. */
+/* `tls` is true if a certificate is configured. With --insecure there is no token, so the address must be loopback. */
 static int check_address(const char *address, bool insecure, bool tls, struct buf *why)
 {
     struct sockaddr_storage addr;
@@ -76,7 +75,7 @@ static int check_address(const char *address, bool insecure, bool tls, struct bu
     return 1;
 }
 
-/* As Consul has them: they stand in URLs and in names of DNS. */
+/* Follows Consul's rules, because the name appears in URLs and DNS names. */
 static int read_place(struct flags_http *f, const struct config *c, struct arena *mem,
                       struct buf *why)
 {
@@ -107,8 +106,8 @@ static int read_names(struct flags_http *f, const struct config *c, const char *
         return 1;
     }
     f->names[f->names_n++] = own;
-    f->names[f->names_n++] =
-        "consul"; /* what some of its clients always say; nobody can register it */
+    /* Some Consul clients always send this; it is not a registrable domain. */
+    f->names[f->names_n++] = "consul";
     return 0;
 }
 

@@ -5,7 +5,8 @@
 
 #include <string.h>
 
-/* "# seed: [10.0.0.2, 10.0.0.3]": what stands behind ", or" and ", a list" is for error messages. */
+/* Writes "#seed: [10.0.0.2, 10.0.0.3]". Text from ", or" or ", a list" on is only for error messages, and is
+ * dropped. */
 static void put_example(struct buf *out, const char *example)
 {
     const char *end = strstr(example, ", or ");

@@ -12,7 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
-/* The addresses of one role, in the order of the ways. */
+/* Appends the URIs of one role, in the order of the advertised addresses. */
 static void add_addresses(struct event_start *s, struct member_addr *list, enum addr_role role,
                           enum socket_role socket, struct daemon *d)
 {
@@ -70,7 +70,7 @@ void kithd_start_fill(struct event_start *s, struct daemon *d)
     add_addresses(s, addrs, ADDR_ROLE_BULK, SOCKET_BULK, d);
 }
 
-/* Copies what was loaded: the file is free for the writer before the machine takes its first step. */
+/* Copies the loaded rows, so that the store is free for the writer before the state machine's first step. */
 static int load(struct event_start *s, struct daemon *d)
 {
     struct store_content c;
@@ -94,7 +94,7 @@ static int load(struct event_start *s, struct daemon *d)
     return 0;
 }
 
-/* Files that cannot be read now are told of when the log is written. */
+/* Read errors are ignored here. They are reported when the log is written. */
 static void load_audit(struct event_start *s, struct daemon *d)
 {
     struct buf line = {0};

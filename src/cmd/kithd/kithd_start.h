@@ -1,7 +1,7 @@
 #ifndef KITH_CMD_KITHD_START_H
 #define KITH_CMD_KITHD_START_H
-/* The parts of the daemon, and the event that starts its peer: its identity, the host's resources, and the stored
- * state. */
+/* The components of the daemon, and the start event of its state machine: the identity, the host's resources, and
+ * the stored state. */
 #include "api/dns/dns.h"
 #include "api/http/http.h"
 #include "cmd/kithd/kithd_flags.h"
@@ -17,7 +17,7 @@
 
 #include <sys/resource.h>
 
-struct kithd_history { /* a zeroed one is closed; stays where it is */
+struct kithd_history { /* closed when zeroed; must not move while the recorder runs */
     struct recorder_config config;
     const struct http *http; /* NULL: none */
     struct dns *dns;         /* NULL: none */
@@ -28,30 +28,30 @@ struct kithd_network {
     struct dns_config dns_config;
     const char *addresses[1];
     char address[sizeof "255.255.255.255:65535"];
-    uint32_t block;  /* that `dns` listens in */
+    uint32_t block;  /* the address block in which `dns` listens */
     struct dns *dns; /* NULL: none */
 };
 
 struct daemon {
     struct flags flags;
     struct arena mem;
-    struct arena loaded; /* stored rows, until the machine has them */
+    struct arena loaded; /* stored rows, until the state machine has loaded them */
     struct store *store;
     struct lookup_file *lookups;
     struct shell_lookups told;
     struct identity identity;
     struct sign_pair sign;
-    struct buf token; /* encoded; empty: none */
+    struct buf token; /* the encoded join token; empty: none */
     struct token opened;
     char *kith_run;
-    struct rlimit files; /* open ones, as the daemon was started */
+    struct rlimit files; /* the original RLIMIT_NOFILE */
     int signal_fd;
     struct notify notify;
-    struct procs *procs; /* until its actor takes it over */
+    struct procs *procs; /* NULL once its actor owns it */
     struct stream_actor_config streams;
     struct remediator_config mender;
     struct mesh_actor_config mesh;
-    struct buf pass; /* the token of HTTP */
+    struct buf pass;
     struct http_config http_config;
     struct http *http; /* NULL: none */
     struct dns_config dns_config;
@@ -62,9 +62,9 @@ struct daemon {
     struct loop_parts parts;
 };
 
-/* All but what is stored. */
+/* Fills in everything except the stored state. */
 void kithd_start_fill(struct event_start *s, struct daemon *d);
-/* What is stored, and what is to be restored. 0, or 1: it has said why not. */
+/* Adds the stored state, and the backup of --restore. Returns 0, or logs the error and returns 1. */
 int kithd_start_load(struct event_start *s, struct daemon *d);
 
 #endif

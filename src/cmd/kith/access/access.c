@@ -1,4 +1,4 @@
-/* The verbs about who may do what: roles, tokens, whoami and can. */
+/* The commands for access control: roles, API tokens, whoami and can. */
 #include "client/connection/operator_dir.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/deploy/files.h"
@@ -23,7 +23,7 @@ static int read_roles(void *ret, struct bytes text, struct arena *mem, struct sp
 int kith_role_apply(struct kith *k)
 {
     struct put_roles request = {.force = args_has(&k->args, FLAG_FORCE)};
-    struct arena mem = {0}; /* the file stays while answers come and go */
+    struct arena mem = {0}; /* the file must outlive resets of k->mem */
     int status = ask_ack(k, &request.ack);
 
     if (status == KITH_DONE)
@@ -90,7 +90,7 @@ static int read_request(struct kith *k, struct put_token *ret)
     return ask_ack(k, &ret->ack);
 }
 
-/* The token alone goes to standard output, so that a script can take it from there. */
+/* Only the token goes to standard output, so that a script can capture it. */
 static int show_created(struct kith *k, const struct token_row *token, struct buf *text)
 {
     const char *path = k->args.text[FLAG_OUT];
@@ -162,7 +162,7 @@ int kith_token_revoke(struct kith *k)
     return status ? status : ask_and_show(k, WIRE_REVOKE_TOKEN, &request, WIRE_DONE, VIEW_LIST);
 }
 
-/* ---- who may what ---- */
+/* ---- identity and permission checks ---- */
 
 int kith_show_identity(struct kith *k, const struct identity_told *who)
 {

@@ -13,8 +13,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define SHOWN     100u    /* lines, unless more are asked for */
-#define SHOWN_MAX 100000u /* all of them are in memory */
+#define SHOWN     100u    /* without -n or --since */
+#define SHOWN_MAX 100000u /* all lines are held in memory */
 
 static int read_filters(const struct kith *k, struct get_audit *ret)
 {
@@ -121,7 +121,7 @@ int kith_audit(struct kith *k)
 
 struct exporter {
     struct kith *k;
-    bool whole; /* nothing is filtered out, so the numbers of a host's lines follow each other */
+    bool whole; /* so each host's line numbers must be consecutive */
     struct audit_gaps gaps;
 };
 
@@ -162,7 +162,7 @@ int kith_audit_residency(struct kith *k)
     uint32_t missing = 0;
     int status = audit_logs_list_hosts(&hosts, &k->conn, /* only= */ NULL);
 
-    k->args.text[FLAG_WHO] = kith_word(k, 0); /* these lines have the cluster there */
+    k->args.text[FLAG_WHO] = kith_word(k, 0); /* in residency lines, `who` is the cluster */
     if (status == KITH_DONE)
         status = read_logs(k, &hosts, (struct get_audit){.part = AUDIT_PART_RESIDENCY},
                            audit_transfers_add, transfers, &missing);

@@ -1,4 +1,4 @@
-/* The verbs about issuers of OpenID Connect. */
+/* `kith issuer`: the commands for OpenID Connect issuers. */
 #include "api/oidc/issuer.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/deploy/files.h"
@@ -36,7 +36,7 @@ static int fill_keys(struct login_row *issuer, struct arena *mem)
 int kith_issuer_apply(struct kith *k)
 {
     struct put_login request = {0};
-    struct arena mem = {0}; /* the file stays while answers come and go */
+    struct arena mem = {0}; /* the file must outlive resets of k->mem */
     int status = ask_ack(k, &request.ack);
 
     if (status == KITH_DONE)

@@ -118,7 +118,7 @@ static int fill_request(struct kith *k, struct token_request *r, const struct cl
                      k, "--expires: this kind of token must expire: give a duration such as 1h");
 }
 
-/* Roles and seeds are the only parts of a token that come from the command line. */
+/* Roles and seeds are the only strings of a token that come from the command line. */
 static int check_lists(const struct kith *k, const struct token_request *r)
 {
     if (r->roles_n > GRANT_ROLES_MAX_ITEMS)
@@ -132,7 +132,7 @@ static int check_lists(const struct kith *k, const struct token_request *r)
     return KITH_DONE;
 }
 
-/* For programs: what it is, and the token itself (as in the file) unless that was written to a file. */
+/* For -o json or yaml: the token's properties, and either its text or the path of --out. */
 static void show_token(struct kith *k, const struct token_request *r, const char *until,
                        struct bytes file)
 {

@@ -55,7 +55,7 @@ static int write_kept(struct kith *k, struct buf *token)
     return status;
 }
 
-/* It is kept once a peer has taken it. */
+/* Stores the token only after a daemon has accepted it. */
 static int keep(struct kith *k, struct buf *token)
 {
     int status;
@@ -71,7 +71,7 @@ static int keep(struct kith *k, struct buf *token)
     return status == KITH_DONE ? kith_show_identity(k, who) : status;
 }
 
-/* NULL: there is no such one, which has been said. */
+/* Returns the named issuer, or the only one if `name` is NULL. Otherwise prints a hint and returns NULL. */
 static const json_t *choose_issuer(const json_t *all, const char *name)
 {
     size_t n = json_array_size(all);
@@ -211,7 +211,7 @@ static void revoke_own(struct kith *k, struct buf *token)
 
 int kith_logout(struct kith *k)
 {
-    const char *given = getenv("KITH_TOKEN"); /* it comes before a login, here as everywhere */
+    const char *given = getenv("KITH_TOKEN"); /* takes precedence over a stored login */
     struct buf token = {0}, path = {0};
     int status = KITH_DONE;
 

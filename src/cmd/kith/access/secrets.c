@@ -1,4 +1,4 @@
-/* The verbs about secrets. A value is encrypted here, before any peer sees it. */
+/* `kith secret`. Values are encrypted here, before they are sent to a host. */
 #include "cmd/kith/access/secrets.h"
 
 #include "cmd/kith/ask.h"
@@ -13,7 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
-/* One byte more than a secret has, so that it shows when there are too many. */
+/* Has one spare byte, to detect a value that is too long. */
 struct value {
     uint8_t data[SEALED_VALUE_MAX + 1];
     size_t len;
@@ -55,7 +55,7 @@ static int read_typed(struct value *ret, const char *name)
     return KITH_DONE;
 }
 
-/* The second word is not repeated in a message: whoever is in a hurry has typed the value there. */
+/* Errors never quote the path argument, because the user may have typed the secret there by mistake. */
 static int read_value(struct value *ret, const struct kith *k)
 {
     const char *path = kith_word(k, 1);

@@ -6,7 +6,8 @@
 /* Returns an exit status. The value has at most SEALED_VALUE_MAX bytes. */
 int secrets_set(struct kith *k, struct bytes name, struct bytes value);
 
-/* Reads a password, without its line end, and stores it after `head` as that secret. Returns an exit status. */
+/* Reads a password without its line ending, and stores `head` plus the password as the secret `name`. Returns an
+ * exit status. */
 int secrets_set_password(struct kith *k, struct bytes name, const char *head);
 
 #endif

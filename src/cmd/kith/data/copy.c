@@ -1,4 +1,4 @@
-/* `kith cp`: files into and out of a running instance, by its own sh and tar. */
+/* `kith cp`: copies files into and out of a running instance, with the instance's own sh and tar. */
 #include "client/connection/exec_session.h"
 #include "client/deploy/local_program.h"
 #include "cmd/kith/short_names.h"
@@ -35,7 +35,7 @@ static char *directory_of(struct copy *c, const char *path)
     return dirname(arena_str(&c->mem, bytes_str(path)));
 }
 
-/* With ./ in front, so that it is no option. */
+/* Prefixes ./ so that the name cannot be read as an option. */
 static char *name_of(struct copy *c, const char *path)
 {
     return arena_printf(&c->mem, "./%s", basename(arena_str(&c->mem, bytes_str(path))));
@@ -122,7 +122,8 @@ static int unpack_into(struct copy *c, const char *staging)
     return status;
 }
 
-/* The archive comes from the container, so it is unpacked aside, and only the name that was asked for is taken. */
+/* The archive comes from the container and is untrusted, so it is unpacked in a staging directory, and only the
+ * requested name is moved out. */
 static int copy_out(struct copy *c)
 {
     const char *name = name_of(c, c->remote);

@@ -14,7 +14,7 @@ int kith_volume_snapshot(struct kith *k);
 int kith_volume_snapshots(struct kith *k);
 int kith_volume_restore(struct kith *k);
 
-/* Creates a volume with the contents of one of the local Docker, and waits until it is ready. `host` may be empty. */
+/* Creates a volume from a local Docker volume, and waits until it is ready. `host` may be empty. */
 int volume_import_from_docker(struct kith *k, const char *docker_volume, struct bytes name,
                               struct bytes stack, struct bytes host);
 

@@ -1,4 +1,4 @@
-/* The verbs about service files: validate and apply. */
+/* `kith validate` and `kith apply`. */
 #include "addons/bus/rpc/function_book.h"
 #include "client/connection/wait.h"
 #include "client/deploy/digests.h"
@@ -45,7 +45,7 @@ int kith_validate(struct kith *k)
     return kith_print(k);
 }
 
-/* Until each service of the file is as it says. */
+/* Waits until every service of the file has reached its desired state. */
 static int wait_for(struct kith *k, const struct service_file *file, kith_time deadline_us)
 {
     struct arena mem = {0};
@@ -62,7 +62,7 @@ static int wait_for(struct kith *k, const struct service_file *file, kith_time d
 
 /* ---- functions ---- */
 
-#define SERVICE_MS 1000 /* for the running version of a service */
+#define SERVICE_MS 1000 /* timeout for fetching a service's running version */
 
 static const struct function_spec *function_of(const struct function_spec *all, uint32_t n,
                                                struct bytes name)
@@ -76,10 +76,10 @@ static const struct function_spec *function_of(const struct function_spec *all, 
 
 static unsigned long first_number(const struct function_spec *f)
 {
-    return strtoul((const char *)f->version.data, NULL, 10); /* a dot follows */
+    return strtoul((const char *)f->version.data, NULL, 10); /* stops at the first dot */
 }
 
-/* A function that callers of the running version can no longer rely on has to say so by its version. */
+/* A change that breaks callers of the running version requires a new major version. */
 static int check_function(const struct function_spec *old, const struct function_spec *next)
 {
     struct buf why = {0};
@@ -132,8 +132,8 @@ static int apply(struct kith *k, const struct service_file *file, kith_time dead
     if (status == KITH_DONE)
         status = upload_finish(&k->uploads, &k->conn);
 
-    if (status == KITH_DONE &&
-        !args_has(&k->args, FLAG_WAIT)) /* else it is told while that is waited for */
+    /* With --wait, the wait reports this. */
+    if (status == KITH_DONE && !args_has(&k->args, FLAG_WAIT))
         nowhere = preview_unschedulable(&k->conn, file, &mem);
     if (status == KITH_DONE && batch_has_terms(k))
         status = batch_submit_one(
@@ -158,7 +158,7 @@ int kith_apply(struct kith *k)
 {
     kith_time deadline_us = clock_now_us() + ask_timeout_ms(k, WAIT_TIMEOUT_MS) * KITH_MS;
     struct service_file file;
-    struct arena mem = {0}; /* the file stays while answers come and go */
+    struct arena mem = {0}; /* the file must outlive resets of k->mem */
     int status = files_read(k, &file, &mem, ": nothing was applied");
 
     if (status == KITH_DONE) {

@@ -1,4 +1,4 @@
-/* `kith batch`, single commands with terms, and the verbs about changes, references and the registry. */
+/* `kith batch`, conditional single commands, and `kith blame`, `kith refs` and `kith registry`. */
 #include "cmd/kith/deploy/batch.h"
 
 #include "client/connection/wait.h"
@@ -10,7 +10,7 @@
 
 #include <string.h>
 
-#define BATCH_TIMEOUT_MS 3660000 /* somewhat more than a batch has, unless it says otherwise */
+#define BATCH_TIMEOUT_MS 3660000 /* slightly above a batch's default deadline */
 
 /* ---- one command ---- */
 
@@ -33,7 +33,7 @@ static int read_terms(struct kith *k, struct batch_step *step, struct ulid *depe
                     &step->depends_n, &k->mem))
         return kith_usage(k, "--depends: at most %d commands", BATCH_STEP_DEPENDS_MAX_ITEMS);
     for (uint32_t i = 0; i < k->args.list_n[FLAG_DEPENDS]; i++) {
-        if (!*k->args.list[FLAG_DEPENDS][i]) /* a script's variable that came out empty */
+        if (!*k->args.list[FLAG_DEPENDS][i]) /* probably an unset shell variable */
             return kith_usage(k, "--depends: expected a command id");
     }
     for (uint32_t i = 0; i < step->depends_n; i++) {
@@ -74,7 +74,7 @@ int batch_submit_one(struct kith *k, struct batch_step step, const struct ulid *
     return kith_print(k);
 }
 
-/* ---- a file ---- */
+/* ---- batch files ---- */
 
 static int read_services(struct kith *k, struct batch_step *step, struct bytes name,
                          const char *beside, struct arena *mem)
@@ -101,7 +101,7 @@ int kith_batch(struct kith *k)
 {
     kith_time deadline_us = clock_now_us() + ask_timeout_ms(k, BATCH_TIMEOUT_MS) * KITH_MS;
     const char *path = kith_word(k, 0);
-    struct arena mem = {0}; /* the file stays while answers come and go */
+    struct arena mem = {0}; /* the file must outlive resets of k->mem */
     struct batch_file file = {0};
     int status = files_read_other(path, batch_file_read, &file, &mem, "nothing was done");
 
@@ -123,7 +123,7 @@ int kith_batch(struct kith *k)
     return status;
 }
 
-/* ---- looking ---- */
+/* ---- queries ---- */
 
 int kith_blame(struct kith *k)
 {

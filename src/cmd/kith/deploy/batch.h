@@ -4,11 +4,11 @@
 #include "cmd/kith/kith.h"
 #include "core/wire/gen/batch.h"
 
-/* The command line has one of these flags. */
+/* True if the command line has one of these flags. */
 bool batch_has_terms(const struct kith *k);
 
-/* Submits it under this id, and prints what it did once it is carried out; with --depends that is waited for only
- * with --wait. KITH_DONE, or what has been said. */
+/* Submits the step under this id, waits until it has run, and prints its result. With --depends it waits only if
+ * --wait is given too. Returns an exit status. */
 int batch_submit_one(struct kith *k, struct batch_step step, const struct ulid *id);
 
 #endif

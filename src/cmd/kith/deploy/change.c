@@ -1,4 +1,4 @@
-/* The verbs that change one service. */
+/* The commands that send a `change` request, such as scale, stop, rollback, move, drain and undo. */
 #include "client/connection/wait.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/deploy/batch.h"
@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A service; where one slot of it can be meant, SERVICE/SLOT. */
+/* Parses SERVICE, or also SERVICE/SLOT for restart and move. */
 static void name(struct change *request, const char *word)
 {
     const char *slash = strchr(word, '/');
@@ -19,7 +19,7 @@ static void name(struct change *request, const char *word)
     request->slot = bytes_str(slash ? slash + 1 : "");
 }
 
-/* Asks for it with what --ack and --wait converged say. */
+/* Sends the request, with the acknowledgement level of --ack or --wait converged. */
 static int submit(struct kith *k, struct change *request)
 {
     request->id = ask_fresh_id();
@@ -30,7 +30,7 @@ static int submit(struct kith *k, struct change *request)
     return status ? status : ask_and_show(k, WIRE_CHANGE, request, WIRE_CHANGED, VIEW_ONE);
 }
 
-/* Of the service that the first word names; with --wait until it is so. */
+/* Changes the service in the first argument. With --wait, waits until the change is in effect. */
 static int change(struct kith *k, struct change request)
 {
     kith_time deadline_us = clock_now_us() + ask_timeout_ms(k, WAIT_TIMEOUT_MS) * KITH_MS;
@@ -63,7 +63,7 @@ static bool needs(const struct service_graph *graph, const char *from, const cha
     return false;
 }
 
-/* A service cannot be stopped or removed while another needs it, so those that need others go first. */
+/* A service cannot be stopped or removed while another needs it, so its dependents go first. */
 static void order_users_first(struct kith *k)
 {
     struct ask a =
@@ -73,7 +73,7 @@ static void order_users_first(struct kith *k)
     const char **words = k->args.words;
 
     for (int i = 0; i < k->args.words_n; i++) {
-        /* Each swap moves to a user of the previous one. The graph has no cycles, so that ends. */
+        /* Each swap moves to a dependent of the previous service. The graph has no cycles, so this terminates. */
         for (int j = i + 1, swaps = 0; j < k->args.words_n && swaps < k->args.words_n; j++) {
             const char *user = words[j];
 
@@ -87,8 +87,7 @@ static void order_users_first(struct kith *k)
     }
 }
 
-/* The same for each service that is named: first all of them are asked for, then waited for. One that is refused keeps
- * nobody from the others. */
+/* Submits the change for each named service, and then waits for all. A refused change does not stop the others. */
 static int change_all(struct kith *k, struct change request)
 {
     kith_time deadline_us = clock_now_us() + ask_timeout_ms(k, WAIT_TIMEOUT_MS) * KITH_MS;
@@ -119,7 +118,7 @@ static int change_all(struct kith *k, struct change request)
     return status == KITH_DONE ? worst : status;
 }
 
-/* Of something else than one service. */
+/* Submits a change for which --wait follows the command itself, rather than the state of a service. */
 static int ask_change(struct kith *k, struct change request)
 {
     kith_time deadline_us = clock_now_us() + ask_timeout_ms(k, WAIT_MOVE_TIMEOUT_MS) * KITH_MS;

@@ -17,7 +17,7 @@
 #include "formats/compose/origin.h"
 
 #define NOT_DEPLOYED "nothing was deployed"
-#define LOG_LINES    20 /* of a service that has failed */
+#define LOG_LINES    20 /* shown for a failed service */
 
 struct deploying {
     struct arena mem; /* k->mem is reset between requests */
@@ -29,7 +29,8 @@ struct deploying {
     struct get_plan request;
 };
 
-/* Everything that needs neither a registry nor a cluster comes first, so that errors in the files show at once. */
+/* Everything that needs neither a registry nor a cluster comes first, so that errors in the files are reported
+ * quickly. */
 static int load(struct kith *k, struct deploying *d)
 {
     struct compose_options options = compose_options_of(k, &d->mem);
@@ -186,7 +187,7 @@ static int commit(struct kith *k, struct deploying *d)
         status = upload_finish(&k->uploads, &k->conn);
     if (status == KITH_DONE)
         status = upload_sync(&k->uploads, sync_volume, &k->conn);
-    d->images.work.interrupted = NULL; /* from here on, the deploy goes on without this process */
+    d->images.work.interrupted = NULL; /* from here on, the deploy continues without this process */
     if (status || !ask(k, WIRE_APPLY, &request, WIRE_CHANGED, &status))
         return status;
     kith_tell("deploying the stack %s (command %s)", d->project.name, ulid_text(&request.id).s);

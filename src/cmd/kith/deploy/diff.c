@@ -1,4 +1,4 @@
-/* What a service file would change, and the file that a service could have been made from. */
+/* `kith diff`, and `kith service`, which can print a service as a service file. */
 #include "client/deploy/digests.h"
 #include "client/deploy/preview.h"
 #include "client/deploy/upload.h"

@@ -4,7 +4,8 @@
 #include "client/deploy/service_files.h"
 #include "cmd/kith/kith.h"
 
-/* service_files_read() of all words after the command. Local files that the services mount are added to k->uploads. */
+/* Calls service_files_read() with all positional arguments. Local files that the services mount are added to
+ * k->uploads. `suffix` is appended to the error message. */
 int files_read(struct kith *k, struct service_file *ret, struct arena *mem, const char *then);
 
 #endif

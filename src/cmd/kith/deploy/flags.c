@@ -1,4 +1,5 @@
-/* `kith flag`: feature flags. A verb that changes a part of one reads it, changes it here, and puts all of it. */
+/* `kith flag`: feature flags. A command that changes part of a flag fetches the flag, edits it locally, and writes
+ * all of it back. */
 #include "cmd/kith/ask.h"
 #include "cmd/kith/deploy/files.h"
 #include "core/flags/flag_check.h"
@@ -18,7 +19,7 @@ static bool for_people(const struct kith *k)
     return k->args.format == VIEW_TABLE || k->args.format == VIEW_WIDE;
 }
 
-/* `name` NULL: all. */
+/* Fetches all flags if `name` is NULL. */
 static const struct flag_list *fetch(struct kith *k, const char *name, int *ret_status)
 {
     if (name && !flag_is_name(bytes_str(name))) {
@@ -52,7 +53,7 @@ int kith_flag_show(struct kith *k)
     return show(k, kith_word(k, 0));
 }
 
-/* What follows KEY= in the word; NULL: it begins otherwise. */
+/* Returns the value of a KEY=VALUE argument, or NULL if it has another key. */
 static const char *value_of(const char *word, const char *key)
 {
     size_t len = strlen(key);
@@ -60,7 +61,7 @@ static const char *value_of(const char *word, const char *key)
     return strncmp(word, key, len) == 0 && word[len] == '=' ? word + len + 1 : NULL;
 }
 
-/* ---- one user's value ---- */
+/* ---- evaluation ---- */
 
 static int print_choice(struct kith *k, struct flag_words words, const struct flag_asker *who)
 {
@@ -122,7 +123,7 @@ int kith_flag_get(struct kith *k)
 
 /* ---- changes ---- */
 
-/* The flag that the first word names. `ret_new` NULL: it must be there. */
+/* Loads the flag that the first argument names. If `ret_new` is NULL, the flag must exist. */
 static int load(struct kith *k, struct flag_spec *ret, bool *ret_new)
 {
     struct bytes name = bytes_str(kith_word(k, 0));
@@ -141,7 +142,7 @@ static int load(struct kith *k, struct flag_spec *ret, bool *ret_new)
         if (!bytes_equal(info->spec.name, name))
             continue;
         *ret = info->spec;
-        /* What all users get by now is what the next change starts from. */
+        /* A completed rollout's value becomes the base value for the next change. */
         if (info->progress.phase == FLAG_PHASE_COMPLETE && ret->trial.values_n) {
             ret->value = ret->trial.values[0];
             ret->trial = (struct flag_trial){0};
@@ -153,6 +154,7 @@ static int load(struct kith *k, struct flag_spec *ret, bool *ret_new)
     return KITH_DONE;
 }
 
+/* `anew` restarts the flag's rollout or experiment. */
 static int put(struct kith *k, const struct flag_spec *spec, bool anew)
 {
     struct put_flags request = {.flags = spec, .flags_n = 1, .anew = anew};
@@ -177,7 +179,7 @@ static int read_value(struct kith *k, const char *word, enum flag_kind kind, str
     return wrong ? kith_usage(k, "%.60s: %s", word, wrong) : KITH_DONE;
 }
 
-/* Adds those with commas between to the list. */
+/* Appends comma-separated names to the list. Returns NULL or an error message. */
 static const char *read_names(const char *text, const struct bytes **list, uint32_t *n,
                               struct arena *mem)
 {
@@ -234,7 +236,8 @@ static bool same_names(const struct bytes *a, uint32_t a_n, const struct bytes *
     return i == a_n && i == b_n;
 }
 
-/* A new one says the same of the same users, or is the same rule with another share. */
+/* The new rule `a` replaces `b` if their other conditions are equal, and either neither has a percentage or both
+ * have the same value. */
 static bool replaces(const struct flag_rule *a, const struct flag_rule *b)
 {
     return same_names(a->users, a->users_n, b->users, b->users_n) &&
@@ -267,7 +270,7 @@ int kith_flag_set(struct kith *k)
 
     if (status)
         return status;
-    if (is_new) /* JSON with a mistake in it is not meant as a string */
+    if (is_new) /* so that malformed JSON is an error rather than a string */
         spec.kind = strspn(kith_word(k, 1), "{[")
                         ? FLAG_KIND_OBJECT
                         : flag_text_guess(flag_text_node(kith_word(k, 1), &k->mem));

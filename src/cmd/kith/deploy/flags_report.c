@@ -1,4 +1,4 @@
-/* `kith flag report`: how requests went and what users did, for scripts and logs. */
+/* `kith flag report`: reports request outcomes and user scores for a feature flag, from scripts and logs. */
 #include "cmd/kith/ask.h"
 #include "core/flags/flag_check.h"
 #include "core/flags/flag_tally.h"
@@ -25,7 +25,7 @@ static const char *read_score(const char *text, struct flag_report *r)
     return NULL;
 }
 
-/* NULL, or what to write instead. */
+/* Returns NULL or an error message. */
 static const char *read_word(const char *word, struct flag_report *r, struct arena *mem)
 {
     int64_t took_us = 0;
@@ -58,7 +58,7 @@ static int send_all(struct kith *k, struct report_flag *request)
     return status;
 }
 
-/* Adds the line's report, unless it is empty. */
+/* Parses one report, and counts it in *n unless the line is empty. */
 static int read_line(struct kith *k, char *line, struct flag_report *r, uint32_t *n)
 {
     char *rest = NULL, *word = strtok_r(line, " \t\r\n", &rest);
@@ -74,7 +74,7 @@ static int read_line(struct kith *k, char *line, struct flag_report *r, uint32_t
     return KITH_DONE;
 }
 
-/* What has come is sent as soon as the writer pauses. */
+/* Sends a batch when it is full, or as soon as no more input is ready. */
 static int report_lines(struct kith *k, struct report_flag *request, struct flag_report *reports)
 {
     struct pollfd in = {.fd = STDIN_FILENO, .events = POLLIN};
@@ -82,7 +82,7 @@ static int report_lines(struct kith *k, struct report_flag *request, struct flag
     char *line = NULL;
     size_t room = 0;
 
-    setvbuf(stdin, NULL, _IONBF, 0); /* so that poll() sees all that is unread */
+    setvbuf(stdin, NULL, _IONBF, 0); /* so that poll() sees all unread input */
     while (status == KITH_DONE && getline(&line, &room, stdin) >= 0) {
         status = read_line(k, line, &reports[request->reports_n], &request->reports_n);
         if (status == KITH_DONE && request->reports_n &&

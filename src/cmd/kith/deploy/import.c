@@ -1,4 +1,4 @@
-/* `kith import compose`: a Compose file as a service file. */
+/* `kith import compose`: converts a Compose file to a service file. */
 #include "cmd/kith/deploy/stacks.h"
 #include "formats/compose/deployment.h"
 #include "formats/compose/flat.h"
@@ -29,13 +29,13 @@ static struct image_facts *inspect_images(const struct compose_project *project,
         if (i == *ret_n && *reference)
             images[(*ret_n)++].reference = bytes_str(reference);
     }
-    (void)image_inspect(images, *ret_n, INSPECT_TIMEOUT_S, mem,
-                        &why); /* the notes name the failures */
+    /* Failures are reported in the notes. */
+    (void)image_inspect(images, *ret_n, INSPECT_TIMEOUT_S, mem, &why);
     buf_deinit(&why);
     return images;
 }
 
-/* In the file as a comment, and on stderr. */
+/* Writes the note as a YAML comment, and also to stderr. */
 static void write_note(struct kith *k, const char *note)
 {
     buf_str(&k->out, "# ");
@@ -44,7 +44,7 @@ static void write_note(struct kith *k, const char *note)
     kith_tell("%s", note);
 }
 
-/* The result has to be a valid service file: its errors would be those of `kith apply`. */
+/* Parses the generated file, to report the errors that `kith apply` would find. */
 static int check_result(const struct kith *k, struct arena *mem)
 {
     struct spec_errors errors;

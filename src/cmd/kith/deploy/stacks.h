@@ -1,6 +1,6 @@
 #ifndef KITH_CMD_KITH_STACKS_H
 #define KITH_CMD_KITH_STACKS_H
-/* Which Compose project and which stack a command is about, by -f, -p, --env-file and --profile. */
+/* Selects a command's Compose project and stack from -f, -p, --env-file and --profile. */
 #include "client/deploy/local_project.h"
 #include "cmd/kith/kith.h"
 
@@ -8,22 +8,23 @@
     (FLAG_BIT(FLAG_COMPOSE_FILE) | FLAG_BIT(FLAG_STACK) | FLAG_BIT(FLAG_ENV_FILE) |                \
      FLAG_BIT(FLAG_PROFILE))
 
-/* With this process's files, environment and working directory. */
+/* Returns the options from these flags, with this process's files, environment and working directory. */
 struct compose_options compose_options_of(const struct kith *k, struct arena *mem);
-/* By --ignore and --publish. */
+/* Returns the options from --ignore and --publish. */
 struct translate_options compose_translate_options_of(const struct kith *k);
 
 struct stack_choice {
     const char *name;   /* NULL: the command names no stack */
-    const char *origin; /* set if the name is only that of the project's directory */
+    const char *origin; /* set if the name was only derived from the project's directory */
 };
 
-/* By -p, or by the Compose project of -f or of the working directory. Prints nothing. The result lies in mem. */
+/* Selects the stack by -p, or by the Compose project of -f or of the working directory. Prints nothing. The result
+ * is allocated in `mem`. */
 struct stack_choice stacks_choose(const struct kith *k, struct arena *mem);
-/* Whether the chosen stack is this one, and not another project's with the same directory name. */
+/* True if `stack` is the chosen one, and not that of another project with the same directory name. */
 bool stacks_is_chosen(struct stack_choice choice, const struct stack_info *stack);
-/* The stack that `name` (may be NULL) or else stacks_choose() names, in k->mem. NULL: *ret_status, and it was
- * reported. */
+/* Fetches the stack `name` into k->mem; if `name` is NULL, stacks_choose() selects it. On failure, prints the error,
+ * sets *ret_status and returns NULL. */
 const struct stack_info *stacks_require(struct kith *k, const char *name, int *ret_status);
 
 /* Appends the table, or array, of a stack's services to k->out. */

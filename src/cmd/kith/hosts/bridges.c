@@ -1,4 +1,5 @@
-/* The verbs about bridges between clusters. A token's secret is made here and goes to no peer of this cluster. */
+/* The commands for bridges between clusters. A token's secret is generated here, and is never sent to a host of the
+ * inviting cluster. */
 #include "client/admin/credentials.h"
 #include "client/connection/operator_dir.h"
 #include "cmd/kith/ask.h"
@@ -78,7 +79,8 @@ static int print_token(struct kith *k, const struct bridge_invited *says, const 
     return status;
 }
 
-/* Where the other cluster will try to reach this one: the token's reader cannot see that it is wrong. */
+/* Prints the addresses that the other cluster will connect to, because a wrong one is not visible in the encoded
+ * token. */
 static void tell_gateways(const struct bridge_invited *says)
 {
     for (uint32_t i = 0; i < says->gateways_n; i++)

@@ -12,7 +12,7 @@ int kith_join(struct kith *k)
     return ask_and_show(k, WIRE_JOIN, &request, WIRE_DONE, VIEW_ONE);
 }
 
-/* What is down as long as this host is away: `kith drain` would have taken it along. */
+/* Warns about data that will be unavailable while this host is away. `kith drain` would have moved them. */
 static void say_what_stays(struct kith *k)
 {
     struct ask a = ask_once(k, WIRE_GET_INFO, &(struct get_info){0}, DATA_TIMEOUT_MS);

@@ -1,4 +1,4 @@
-/* The verbs about realms: what one cluster runs and another stands by for. */
+/* The commands for realms: failover groups that are active in one cluster and on standby in another. */
 #include "cmd/kith/ask.h"
 #include "core/wire/gen/bridge.h"
 
@@ -7,7 +7,7 @@ static int bad_name(struct kith *k)
     return kith_usage(k, "NAME must be a realm that `kith standby` shows");
 }
 
-/* False: a word is too long to be one. */
+/* Returns false if an argument is too long. */
 static bool read_words(const struct kith *k, struct bytes *name, struct bytes *bridge)
 {
     const char *cluster = kith_word(k, 1);
@@ -85,7 +85,7 @@ int kith_takeover(struct kith *k)
     return ask_and_show(k, WIRE_TAKE_REALM, &request, drill ? WIRE_CHANGED : WIRE_DONE, VIEW_LIST);
 }
 
-/* Both sides have compared what they have within the last second or two. */
+/* Reports the clusters' latest periodic comparison, which is normally a second or two old. */
 int kith_verify(struct kith *k)
 {
     struct get_realms request = {0};

@@ -1,4 +1,4 @@
-/* The verbs about where data may go: residency and cluster place. */
+/* The commands for data residency: `kith residency` and `kith cluster place`. */
 #include "client/connection/operator_dir.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/deploy/files.h"
@@ -6,7 +6,7 @@
 #include "formats/spec/residency_file.h"
 #include "formats/view/view.h"
 
-#define CONTEXT "kith place" /* core/control/federation/residency.h */
+#define CONTEXT "kith place" /* see core/control/federation/residency.h */
 
 static int read_rules(void *ret, struct bytes text, struct arena *mem, struct spec_errors *errors)
 {
@@ -34,7 +34,7 @@ int kith_residency(struct kith *k)
 {
     const char *path = kith_word(k, 0);
     struct put_residency request = {0};
-    struct arena mem = {0}; /* the file stays while answers come and go */
+    struct arena mem = {0}; /* the file must outlive resets of k->mem */
 
     if (!path)
         return show(k);

@@ -166,7 +166,7 @@ static int setup_hosts(struct kith *k)
     return status;
 }
 
-/* A token has no @, and the path of its file has a slash if it has one. */
+/* Distinguishes USER@HOST from a token or its file. A token has no @, and a path with an @ must also have a slash. */
 static bool names_hosts(const struct kith *k)
 {
     const char *word = kith_word(k, 0);

@@ -13,7 +13,7 @@ struct advise {
     const struct member_info *hosts[HOSTS_MAX];
     uint32_t hosts_n;
     struct right_sizing_total total;
-    uint32_t changes; /* that were requested */
+    uint32_t changes; /* resize requests sent */
 };
 
 static const struct history_values *query_host(struct kith *k, struct get_history query,

@@ -1,4 +1,4 @@
-/* `kith alerts`: what is wrong, and what is judged. */
+/* `kith alerts`: alerts, silences and alert rules. */
 #include "cmd/kith/ask.h"
 #include "cmd/kith/deploy/files.h"
 #include "formats/spec/alert_file.h"
@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* ---- what is wrong ---- */
+/* ---- listing ---- */
 
 static int follow(struct kith *k, struct view_alerts_seen *p)
 {
@@ -54,7 +54,7 @@ int kith_alerts(struct kith *k)
     status = kith_print(k);
     if (!follows || status)
         return status;
-    /* What was over already is no news. */
+    /* Mark all existing alerts as seen, so that already resolved ones are not printed. */
     list = ask(k, WIRE_GET_ALERTS, &(struct get_alerts){.all = true}, WIRE_ALERT_LIST, &status);
     if (!list)
         return status;
@@ -63,9 +63,9 @@ int kith_alerts(struct kith *k)
     return follow(k, &printed);
 }
 
-/* ---- what people say to it ---- */
+/* ---- acknowledgements and silences ---- */
 
-/* Of this machine; root is nobody in particular. */
+/* Returns --by, or else the local user name. root is skipped, because it identifies no person. */
 static struct bytes own_name(const struct kith *k)
 {
     const char *names[] = {k->args.text[FLAG_BY], getenv("SUDO_USER"), getenv("USER")};
@@ -77,7 +77,7 @@ static struct bytes own_name(const struct kith *k)
     return (struct bytes){0};
 }
 
-/* What it says, and what may not be meant so. */
+/* Sends the request, and prints the response and any warning in it. */
 static int ask_done(struct kith *k, enum wire_kind kind, const void *request)
 {
     int status;
@@ -181,7 +181,7 @@ static int show_rules(struct kith *k)
 int kith_alerts_rules(struct kith *k)
 {
     struct put_alert_rules request = {0};
-    struct arena mem = {0}; /* the file stays while answers come and go */
+    struct arena mem = {0}; /* the file must outlive resets of k->mem */
 
     if (!kith_word(k, 0))
         return args_has(&k->args, FLAG_FILE) ? show_file(k) : show_rules(k);

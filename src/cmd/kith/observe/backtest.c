@@ -9,7 +9,7 @@
 #include <string.h>
 
 #define DAY_MS       (24 * INT64_C(3600000))
-#define SINCE_MS     (2 * DAY_MS) /* the history has minutes for so long */
+#define SINCE_MS     (2 * DAY_MS) /* retention of per-minute history */
 #define SINCE_MAX_MS (60 * DAY_MS)
 
 static int query_hosts(struct kith *k, struct backtest *b, int64_t from_ms)
@@ -47,7 +47,7 @@ static int show_result(struct kith *k, const struct backtest *b)
     return kith_print(k);
 }
 
-/* Of the service that runs, or of a file that is yet to be applied. */
+/* Uses the specification of the running service, or that of a file which is not applied yet. */
 static int find_spec(struct kith *k, struct backtest *b, struct arena *mem)
 {
     const char *word = kith_word(k, 0);
@@ -72,7 +72,7 @@ static int find_spec(struct kith *k, struct backtest *b, struct arena *mem)
     return KITH_DONE;
 }
 
-/* `kith scale backtest 3`, of a service of that name. */
+/* `kith scale backtest 3` scales a service named "backtest". Rewrites the arguments and returns true in that case. */
 static bool is_count(struct kith *k)
 {
     uint64_t count;

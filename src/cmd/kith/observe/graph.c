@@ -6,8 +6,8 @@
 #include "formats/view/graph_tree.h"
 
 #define CHECK_TIMEOUT_MS                                                                           \
-    (2 * 60 * 1000)       /* the daemon gives up earlier, after the timeout of the check */
-#define RESULTS_SHOWN 10u /* in a table, unless -n says otherwise */
+    (2 * 60 * 1000)       /* The daemon responds earlier, after the check's own timeout. */
+#define RESULTS_SHOWN 10u /* in a table, without -n */
 
 static struct bytes word_or_none(const struct kith *k, int i)
 {

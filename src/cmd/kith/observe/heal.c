@@ -1,4 +1,4 @@
-/* `kith heal`: what was mended by itself, and by which work flows. */
+/* `kith heal`: auto-remediation and its workflows. */
 #include "cmd/kith/ask.h"
 #include "cmd/kith/deploy/files.h"
 #include "formats/spec/heal_file.h"
@@ -54,7 +54,7 @@ int kith_heal_flows(struct kith *k)
 {
     bool file = args_has(&k->args, FLAG_FILE);
     struct put_heal_flows request = {0};
-    struct arena mem = {0}; /* the file stays while answers come and go */
+    struct arena mem = {0}; /* the file must outlive resets of k->mem */
     int status;
 
     if (kith_word(k, 0)) {

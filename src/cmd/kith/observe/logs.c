@@ -8,7 +8,7 @@
 
 /* ---- logs ---- */
 
-/* The words, or without any the services of the chosen stack. */
+/* Selects the services in the arguments, or by default all services of the chosen stack. */
 static int name_services(struct kith *k, struct log_options *o, struct arena *mem)
 {
     int status = KITH_DONE;
@@ -81,7 +81,7 @@ int kith_logs(struct kith *k)
 
 /* ---- events ---- */
 
-/* Prints what came after request->after, and moves it on. */
+/* Prints the events after request->after, and advances that cursor. */
 static int print_events(struct kith *k, struct get_events *request, enum view_shape shape)
 {
     int status;

@@ -10,8 +10,8 @@
 
 #define DEFAULT_SINCE_MS (60 * 60 * 1000)
 #define TOP_REFRESH_US   (2 * KITH_SEC)
-#define TOP_OTHER_LINES  5 /* the titles, and what is between the tables */
-#define TOP_TIMEOUTS_MAX 2 /* after so many, no further host is queried */
+#define TOP_OTHER_LINES  5 /* headings and separators */
+#define TOP_TIMEOUTS_MAX 2 /* after this many, no further host is queried */
 
 /* ---- plot and forecast ---- */
 
@@ -93,7 +93,7 @@ int kith_forecast(struct kith *k)
 
 static void query_instances(struct kith *k, struct top *t)
 {
-    uint32_t timeouts = 0; /* a daemon that does not know the request does not respond either */
+    uint32_t timeouts = 0; /* a daemon that does not support the request also times out */
 
     for (uint32_t i = 0; i < t->hosts_n && i < TOP_HOSTS_MAX && timeouts < TOP_TIMEOUTS_MAX; i++) {
         struct get_history query = top_query(clock_wall_us() / KITH_MS, &k->mem);

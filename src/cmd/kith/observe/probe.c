@@ -48,7 +48,7 @@ static void probe_one(struct kith *k, struct probe_peer *p)
     ask_hang_up(k);
 }
 
-/* False: the usage error has been reported. */
+/* Sets p->local. Reports a usage error and returns false for an invalid address. */
 static bool is_address(struct kith *k, struct probe_peer *p)
 {
     struct buf uri = {0};

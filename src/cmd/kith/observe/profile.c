@@ -14,7 +14,7 @@
 #define FOR_MS     10000
 #define FOR_MIN_MS 100
 #define FOR_MAX_MS 600000
-#define ROUND_MS   1000u /* each target is polled so often */
+#define ROUND_MS   1000u /* poll interval of each target */
 #define ANSWER_MS  3000
 
 static volatile sig_atomic_t interrupted;
@@ -60,7 +60,7 @@ static uint32_t poll_targets(struct kith *k, struct profile_targets *targets, ui
     return running;
 }
 
-/* Reports the targets that have none. */
+/* Prints an error for each target that has no profile. */
 static json_t *collect_profiles(struct profile_targets *targets)
 {
     json_t *profiles = json_array();
@@ -78,7 +78,7 @@ static json_t *collect_profiles(struct profile_targets *targets)
     return profiles;
 }
 
-/* ---- showing ---- */
+/* ---- output ---- */
 
 static bool ends_with(const char *path, const char *end)
 {

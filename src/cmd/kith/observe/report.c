@@ -1,4 +1,4 @@
-/* `kith report`: how well services met their SLOs. */
+/* `kith report`: the SLO attainment of services. */
 #include "client/admin/history_query.h"
 #include "cmd/kith/ask.h"
 #include "lib/os/file.h"
@@ -66,7 +66,7 @@ static bool ends(const char *path, const char *end)
     return len > n && strcmp(path + len - n, end) == 0;
 }
 
-/* Into the file, by its name, or as -o says. */
+/* Writes to the named file in the format of its extension, or to stdout in the format of -o. */
 static int show(struct kith *k, const struct sla_report *r)
 {
     const char *path = kith_word(k, 0);

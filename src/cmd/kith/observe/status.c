@@ -12,7 +12,7 @@
 #define CONFIG_FILE       "/etc/kith/kithd.yaml"
 #define DOCTOR_TIMEOUT_MS 2000
 
-/* Also frees them. */
+/* Also frees the findings. */
 static int print_findings(struct kith *k, struct findings *f)
 {
     if (object_wanted(k))
@@ -61,7 +61,7 @@ static int read_config(void *ret, struct bytes text, struct arena *mem, struct s
     return config_read(ret, text, mem, errors);
 }
 
-/* A context or a network address may name another host, so only a socket counts. */
+/* A context or a network address may name another host, so only a socket path is accepted. */
 static const char *named_socket(const struct kith *k)
 {
     const char *address = k->args.text[FLAG_ADDR] ? k->args.text[FLAG_ADDR] : getenv("KITH_ADDR");
