@@ -23,7 +23,7 @@ static inline int compare_members(const struct dir_member *a, const struct dir_m
     return ulid_compare(&a->says.id, &b->says.id);
 }
 
-/* Several that nothing is known of have the same. */
+/* Unknown names share an index, so the name breaks ties. */
 static inline int compare_changes(const struct dir_name *a, const struct dir_name *b)
 {
     if (a->resource.index != b->resource.index)
@@ -50,7 +50,7 @@ static inline struct dir_member *directory_find_member(const struct directory *d
     return TREE_FIND(dir_members, (struct dir_members *)(uintptr_t)&d->members, &key);
 }
 
-/* By fingerprint_host() of its name. */
+/* `id` is fingerprint_host() of the external host's name. */
 static inline struct dir_member *directory_find_host(const struct directory *d,
                                                      const struct ulid *id)
 {
@@ -61,8 +61,6 @@ static inline struct dir_member *directory_find_host(const struct directory *d,
 
 /* ---- comparing members ---- */
 
-/* Whether a member's data is unchanged. */
-
 static bool same_pairs(const struct pair *a, uint32_t a_n, const struct pair *b, uint32_t b_n)
 {
     bool same = a_n == b_n;
@@ -72,7 +70,7 @@ static bool same_pairs(const struct pair *a, uint32_t a_n, const struct pair *b,
     return same;
 }
 
-/* Name, address and tags: what answers about services show of it. */
+/* Compares the fields that appear in responses about services. */
 static bool member_same_face(const struct lookup_member *a, const struct lookup_member *b)
 {
     return bytes_equal(a->name, b->name) && bytes_equal(a->host, b->host) &&
@@ -95,7 +93,7 @@ static bool member_same_checks(const struct lookup_member *a, const struct looku
     return same;
 }
 
-/* ---- life ---- */
+/* ---- setup and teardown ---- */
 
 void directory_init(struct directory *d, uint64_t start, const struct directory_host *host)
 {
@@ -206,7 +204,7 @@ static void change(struct directory *d, struct resource *r)
 
 /* ---- services ---- */
 
-/* The oldest that nobody waits for is forgotten when there are too many. */
+/* Evicts the oldest unwatched absent names beyond DIRECTORY_GONE_MAX. */
 static void forget_some(struct directory *d)
 {
     struct dir_name *n, *next;
@@ -221,7 +219,7 @@ static void forget_some(struct directory *d)
     }
 }
 
-/* One that is not there. Its name is behind it. */
+/* Adds an entry for an absent service. The name is stored after the struct. */
 static struct dir_name *add(struct directory *d, struct bytes name)
 {
     struct dir_name *n = mem_alloc(sizeof(*n) + name.len);
@@ -249,7 +247,7 @@ struct resource *directory_resource(struct directory *d, struct bytes name)
     return &n->resource;
 }
 
-/* Answers about nodes show what runs there. */
+/* A node's resource includes its endpoints. */
 static void touch_node(void *arg, const struct ulid *node)
 {
     struct directory *d = arg;
@@ -262,7 +260,7 @@ static void touch_node(void *arg, const struct ulid *node)
         change(d, &m->resource);
 }
 
-/* What is listed by state has changed. */
+/* Marks the check lists of the given health states as changed. */
 static void change_checks(struct directory *d, const bool of[FINGERPRINT_HEALTHS])
 {
     bool any = false;
@@ -276,7 +274,7 @@ static void change_checks(struct directory *d, const bool of[FINGERPRINT_HEALTHS
         change(d, &d->all_checks);
 }
 
-/* The checks of a service show its index. Either may be NULL. */
+/* Responses about checks include their service's index. `a` and `b` may be NULL. */
 static void change_checks_of(struct directory *d, const struct fingerprint *a,
                              const struct fingerprint *b)
 {
@@ -293,7 +291,7 @@ static void count_healths(struct directory *d, const struct fingerprint *p, bool
         d->healths[i] += more ? p->healths[i] : UINT64_MAX - p->healths[i] + 1;
 }
 
-/* Takes the fingerprint over; NULL: the service is gone. */
+/* Takes ownership of `p`, which is NULL if the service was removed. */
 static void set_fingerprint(struct directory *d, struct dir_name *n, struct fingerprint *p)
 {
     if (!n->fingerprint && p) {
@@ -361,7 +359,7 @@ static void tell_service(struct directory *d, const struct lookup_service *said)
 
 /* ---- members ---- */
 
-/* Answers about services show their hosts. */
+/* Responses about services include their hosts' details. */
 static void touch_services_on(struct directory *d, const struct ulid *node)
 {
     struct dir_name *n;
@@ -374,7 +372,7 @@ static void touch_services_on(struct directory *d, const struct ulid *node)
     }
 }
 
-/* The states that a node's checks are in; one that left has none. */
+/* Marks the health states of a node's checks. A node that has left has none. */
 static void add_states(bool of[FINGERPRINT_HEALTHS], const struct lookup_member *m)
 {
     if (m->state == MEMBER_STATE_LEFT || m->state == MEMBER_STATE_UNKNOWN)
@@ -388,7 +386,7 @@ static void add_states(bool of[FINGERPRINT_HEALTHS], const struct lookup_member 
     }
 }
 
-/* Whoever waits for it is told; what they then ask for is not there any more. */
+/* Wakes the watchers before the member is freed. Their repeated query will not find it. */
 static void lose_member(struct directory *d, struct dir_member *m)
 {
     bool of[FINGERPRINT_HEALTHS] = {false};
@@ -407,7 +405,7 @@ static void lose_host(struct directory *d, struct dir_member *m)
     change(d, &d->nodes);
 }
 
-/* There are few. */
+/* A linear search, since external hosts are few. */
 static struct dir_member *host_by(const struct directory *d, const struct ulid *by)
 {
     struct dir_member *m;
@@ -490,9 +488,9 @@ static void tell_member(struct directory *d, const struct lookup_member *said)
         touch_services_on(d, &says.id);
 }
 
-/* ---- all ---- */
+/* ---- full rebuilds ---- */
 
-/* What was not reported in this round is not there any more. */
+/* Removes everything that this round did not report. */
 static void drop_untold(struct directory *d)
 {
     struct dir_name *n, *next_name;
@@ -521,7 +519,7 @@ static void change_late(struct directory *d, struct resource *r)
         directory_change(d, r);
 }
 
-/* Readers have the new file. */
+/* Readers now have the new file, so the deferred changes take effect. */
 static void end_round(struct directory *d)
 {
     struct dir_name *n;
@@ -583,14 +581,14 @@ bool directory_shows_node(struct directory *d, struct bytes name)
     return directory_shows(d, ACCESS_RIGHT_SEE, OBJECT_KIND_NODE, name);
 }
 
-/* @NAME stands for another cluster itself, and is no service. */
+/* @NAME denotes a remote cluster rather than a service, and is never hidden. */
 static bool is_hidden(struct directory *d, struct bytes name)
 {
     return d->who && !(name.len && name.data[0] == '@') &&
            !directory_shows(d, ACCESS_RIGHT_SEE, OBJECT_KIND_SERVICE, name);
 }
 
-/* NULL: it cannot be read, or went meanwhile, of which the directory is about to hear. */
+/* Returns NULL if the service is hidden or unreadable, or was removed by an update that has not arrived yet. */
 static const struct dir_service *view(struct directory *d, struct dir_name *n)
 {
     struct dir_view *v = d->view;
@@ -612,7 +610,7 @@ static const struct dir_service *view(struct directory *d, struct dir_name *n)
     return &v->service;
 }
 
-/* The first from `n` on that can be read; on a node, unless NULL. */
+/* Reads the first readable service at or after `n`. If `node` is not NULL, the service must have endpoints there. */
 static const struct dir_service *view_from(struct directory *d, struct dir_name *n,
                                            const struct ulid *node)
 {

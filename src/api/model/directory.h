@@ -1,24 +1,28 @@
 #ifndef KITH_HTTP_DIRECTORY_H
 #define KITH_HTTP_DIRECTORY_H
 /*
- * The resources that clients can query and wait for: services and members, as the peer thread reports them
- * (EFFECT_LOOKUP). A service's endpoints are not stored here. They are read from the lookup file, which is written
- * before the directory is notified (daemon/shell_lookups.h), so a response is never older than its index.
- * Single-threaded.
+ * The in-memory index behind blocking queries: the services and members that the peer thread reports (EFFECT_LOOKUP).
+ * Endpoints are not stored here. They are read from the lookup file, which is written before the directory is notified
+ * (daemon/shell_lookups.h), so a response is never older than its index. Single-threaded. The directory owns its
+ * entries; callers own their watchers.
  *
- * Each resource has an index from one shared counter, which increases exactly when a response about it changes: a
- * service with its endpoints, their health, tags, meta and checks, and their hosts' names, addresses and tags; the list
- * of services with their names and tags; the list of nodes with theirs; a node with itself and its endpoints; the
- * checks in a state with each service that has such checks before or after a change, and with the nodes that enter or
- * leave the state. The order of endpoints by distance changes no index. During a full rebuild readers have the previous
- * file, so changed resources get their new index when it completes. Registered hosts that are not members are nodes
- * too, in a separate list.
+ * Each resource has an index from one shared counter, which increases exactly when a response about it changes. The
+ * resources are:
+ * - a service, with its endpoints, their health, tags, meta and checks, and their hosts' names, addresses and tags
+ * - the list of services, with their names and tags
+ * - the list of nodes
+ * - a node, with its endpoints
+ * - the checks in each health state, which change with any service or node that has such checks before or after
  *
- * Each resource has a list of waiters, and only these are notified, once, when it changes. Services are also ordered by
- * their last change, so the changes after an index are found without a scan.
+ * Reordering endpoints by distance changes no index. During a full rebuild readers still use the previous file, so
+ * changed resources get their new index when it completes. External hosts, which are registered but are not members,
+ * are nodes too, in a separate list.
  *
- * Up to DIRECTORY_GONE_MAX removed services are remembered with their index, so that their watchers see the change.
- * Older and unknown names have the counter's value from when the oldest was dropped.
+ * A change wakes each watcher of that resource once. Services are also ordered by their last change, so the changes
+ * after an index are found without a scan.
+ *
+ * Up to DIRECTORY_GONE_MAX removed services keep their index, so that their watchers see the removal. Evicted and
+ * unknown names get `floor`.
  */
 #include "api/model/fingerprint.h"
 #include "core/auth/authority.h"
@@ -31,44 +35,45 @@
 
 struct resource;
 
-struct watcher { /* part of whoever waits; a zeroed one waits for nothing */
+struct watcher { /* embedded in the waiting object; inactive when zeroed */
     LIST_ENTRY(watcher) others;
     struct resource *on;
-    void *owner; /* for whoever is told (directory_host.woken) */
+    void *owner; /* for the directory_host.woken callback */
 };
 
 struct resource {
     uint64_t index;
-    uint64_t also; /* what clients may call this state, too; 0: nothing */
-    bool changed;  /* gets another index when all has been told */
-    bool of_name;  /* it is a dir_name's */
+    uint64_t also; /* a second index by which clients may know this state; 0 if none */
+    bool changed;  /* gets a new index when the rebuild completes */
+    bool of_name;  /* embedded in a struct dir_name */
     LIST_HEAD(watchers, watcher) watchers;
 };
 
-struct dir_name { /* of a service that is there, or of one that somebody asked for */
+struct dir_name { /* an existing service, or a name that was removed or only queried */
     TREE_ENTRY(dir_name) by_name, by_index;
-    TAILQ_ENTRY(dir_name) by_age; /* of those that are not there */
+    TAILQ_ENTRY(dir_name) by_age; /* links the absent names */
     struct bytes name;
     struct resource resource;
-    struct fingerprint *fingerprint; /* NULL: there is no such service */
-    uint64_t told;                   /* in which round of telling all again */
+    struct fingerprint *fingerprint; /* NULL if the service does not exist */
+    uint64_t told;                   /* the last rebuild round that reported it */
 };
 
-/* A service as the lookup file has it. */
+/* A service as read from the lookup file. */
 struct dir_service {
     struct bytes name;
     uint64_t index;
-    struct lookup_service says; /* all endpoints, failing ones too, by node and instance */
+    /* All endpoints, including failing ones, sorted by node and instance. */
+    struct lookup_service says;
     struct directory *directory;
     struct dir_name *at;
 };
 
 struct dir_member {
     TREE_ENTRY(dir_member) by_id;
-    struct resource resource;  /* itself, and what runs there */
-    struct resource own;       /* itself: nobody waits for that */
-    struct lookup_member says; /* in mem */
-    struct ulid by;            /* of a host that is no member: as which it was told */
+    struct resource resource;  /* the member and its endpoints */
+    struct resource own;       /* the member alone; never watched */
+    struct lookup_member says; /* allocated in `mem` */
+    struct ulid by;            /* external hosts only: the id in the peer's report */
     uint64_t told;
     struct arena mem;
 };
@@ -78,105 +83,103 @@ TREE_HEAD(dir_changes, dir_name);
 TREE_HEAD(dir_members, dir_member);
 TAILQ_HEAD(dir_gone, dir_name);
 
-/* What connects it with the rest; `arg` goes with each call. */
+/* Callbacks into the embedding server. Each receives `arg`. */
 struct directory_host {
     void (*woken)(void *arg, struct watcher *w);
-    /* Reads the service from the lookup file (daemon/store/lookup_read.h). 0, or an enum lookup_problem. */
+    /* Reads a service from the lookup file (daemon/store/lookup_read.h). Returns 0 or an enum lookup_problem. */
     int (*read)(void *arg, struct bytes name, struct arena *mem, struct lookup_service *ret);
     void *arg;
 };
 
 struct directory {
     struct dir_names names;
-    struct dir_changes changes; /* names by their index */
+    struct dir_changes changes; /* names ordered by index */
     struct dir_members members;
-    struct dir_members
-        hosts; /* that are no members; their id is fingerprint_host() of their name */
+    struct dir_members hosts; /* external hosts, keyed by fingerprint_host() of their name */
     struct dir_gone gone;
     uint32_t gone_n, there_n;
-    uint64_t healths[FINGERPRINT_HEALTHS]; /* endpoints of all services by their health */
-    uint64_t index;                        /* the last one given */
-    uint64_t floor;                        /* of names that nothing is known of */
+    uint64_t healths[FINGERPRINT_HEALTHS]; /* endpoint counts per health state, over all services */
+    uint64_t index;                        /* the last index assigned */
+    uint64_t floor; /* the index of unknown names; at least that of every evicted name */
     uint64_t round;
-    bool anew;  /* all is being told, once more perhaps */
-    bool ready; /* all has been told once: answers are whole */
-    bool torn;  /* something could not be read since this was last set to false */
-    const struct authority_subject
-        *who;      /* is shown only the services that he may see; NULL: all are */
-    bool filtered; /* he was not shown something */
+    bool anew;  /* a full rebuild is in progress */
+    bool ready; /* the first rebuild has completed */
+    bool torn;  /* set when a read fails; the caller resets it */
+    /* The principal whose permissions filter the results; NULL for no filter. */
+    const struct authority_subject *who;
+    bool filtered; /* set when the filter hides something */
     struct resource list, nodes;
-    uint64_t number;        /* of the last effect that was taken in */
-    struct resource caught; /* woken with each larger one; its index says nothing */
+    uint64_t number;        /* sequence number of the last applied effect */
+    struct resource caught; /* woken when `number` advances; its index is unused */
     struct resource any;    /* changes with each service and with the list of nodes */
     struct resource checks[FINGERPRINT_HEALTHS], all_checks;
     struct directory_host host;
-    struct dir_view *view; /* of what was read last */
+    struct dir_view *view; /* the most recently read service */
 };
 
-/* Indexes begin after `start`: hlc_index() of the wall clock, so that they do not go back when the daemon starts once
- * more. */
+/* Indexes begin after `start`. Pass hlc_index() of the wall clock, so that they keep increasing across daemon
+ * restarts. */
 void directory_init(struct directory *d, uint64_t start, const struct directory_host *host);
-void directory_deinit(struct directory *d); /* nobody waits any more */
+void directory_deinit(struct directory *d); /* no watchers may remain */
 
 void directory_tell(struct directory *d, const struct effect_lookup *e);
 
-/* Whether `who` is to be shown it. Services that are read are left out by themselves; of names and members this has to
- * be asked. */
+/* Whether d->who has the permission; sets d->filtered if not. Functions that read services filter automatically.
+ * Callers must check names and members themselves. */
 bool directory_shows(struct directory *d, enum access_right right, enum object_kind kind,
                      struct bytes name);
 bool directory_shows_node(struct directory *d, struct bytes name);
 
-/* ---- services, in order of name. NULL: none (more), or the file cannot be read ---- */
+/* ---- services, by name; these return NULL if there is none, or it cannot be read ---- */
 
-/* Reads it. Borrowed until the next call that reads one. */
+/* The result is valid until the next call that reads a service. */
 const struct dir_service *directory_service(struct directory *d, struct bytes name);
 const struct dir_service *directory_first(struct directory *d);
 const struct dir_service *directory_next(const struct dir_service *s);
-/* The first behind this name; `node` NULL: on any. */
+/* The first service after `name` with endpoints on `node`, or on any node if that is NULL. */
 const struct dir_service *directory_behind(struct directory *d, struct bytes name,
                                            const struct ulid *node);
-/* The same of those only that have endpoints on a node; the others are not read. */
+/* Iterates over the services with endpoints on `node`, without reading the others. */
 const struct dir_service *directory_first_on(struct directory *d, const struct ulid *node);
 const struct dir_service *directory_next_on(const struct dir_service *s, const struct ulid *node);
 
-/* Those that are there by name only: what the fingerprint tells, nothing is read. */
+/* Iterates over the names and fingerprints of existing services, without reading the file. */
 const struct dir_name *directory_first_name(const struct directory *d);
 const struct dir_name *directory_next_name(const struct dir_name *n);
 
-/* The first that is there behind this name. */
+/* The first existing service after `name`. */
 const struct dir_name *directory_name_after(const struct directory *d, struct bytes name);
-/* The one that changed first of those that have changed since; what is gone, too. */
+/* The name with the lowest index above `index`, including removed services. */
 const struct dir_name *directory_changed_after(const struct directory *d, uint64_t index);
 
 /* ---- members ---- */
 
-/* In order of id; of unknown members nothing is said. */
+/* Returns NULL for an unknown member. Iteration is in id order. */
 const struct dir_member *directory_member(const struct directory *d, const struct ulid *id);
-/* By its name; NULL: nobody is called so. */
+/* Finds a member by name, or returns NULL. */
 struct dir_member *directory_named(const struct directory *d, struct bytes name);
 const struct dir_member *directory_first_member(const struct directory *d);
 const struct dir_member *directory_next_member(const struct dir_member *m);
 
-/* The same of hosts that are no members, by name; one whose name a member has is not there. */
+/* Finds an external host by name. A member of the same name hides it. */
 struct dir_member *directory_elsewhere(const struct directory *d, struct bytes name);
 const struct dir_member *directory_first_elsewhere(const struct directory *d);
 
-/* The resource of a name, whether there is such a service or not. Borrowed until the next call of this or of
- * directory_tell(), but for as long as somebody waits for it. */
+/* Returns the resource of a service name, even if no such service exists. It is valid until the next call of this
+ * function or of directory_apply(), or for as long as it has watchers. */
 struct resource *directory_resource(struct directory *d, struct bytes name);
 
-/* A resource that another part has by this directory's counter: it has the next index, and whoever waits for it is
- * told. */
+/* Assigns the next index to a resource, which may belong to another module, and wakes its watchers. */
 void directory_change(struct directory *d, struct resource *r);
 
-/* The counter is at least here: whatever changes next has a larger index. */
+/* Raises the counter to at least `index`. */
 void directory_pass(struct directory *d, uint64_t index);
 
-/* Whoever waits for it is told, and its index stays. */
+/* Wakes the watchers without changing the index. */
 void directory_wake(struct directory *d, struct resource *r);
 
-/* Waits for the resource, until it is told or ended. */
+/* Registers `w` until it is woken or unwatched. */
 void directory_watch(struct resource *r, struct watcher *w);
-void directory_unwatch(struct watcher *w); /* fine when it waits for nothing */
+void directory_unwatch(struct watcher *w); /* safe on an inactive watcher */
 
 #endif

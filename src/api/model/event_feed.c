@@ -39,7 +39,7 @@ void happenings_leave(struct happenings *n)
     n->followers--;
 }
 
-/* ---- asking ---- */
+/* ---- polling ---- */
 
 kith_time happenings_deadline(const struct happenings *n)
 {
@@ -53,13 +53,13 @@ void happenings_run(struct happenings *n)
 
     if (!n->followers || !n->ask || n->hub->now_us < n->next_us)
         return;
-    if (!n->known) { /* only where they stand */
+    if (!n->known) { /* fetch only the current position */
         request.newest = true;
         request.limit = 1;
     }
     get_events_encode(&out, &request);
     n->asked = ask_send(n->ask, WIRE_GET_EVENTS, buf_bytes(&out), WITHIN_US);
-    /* An answer sets it again. What is lost is asked for again. */
+    /* A response reschedules the poll. If the request is lost, it is repeated after the timeout. */
     n->next_us = n->hub->now_us + (n->asked ? WITHIN_US : HAPPENINGS_EVERY_US);
     buf_deinit(&out);
 }
@@ -85,7 +85,7 @@ static void add(struct happenings *n, const struct event_info *e)
 
 static void take(struct happenings *n, const struct events *answer)
 {
-    /* The peer has dropped some that nobody asked for in time. */
+    /* The peer dropped events before they were polled. Clear the buffer, so that it has no gap. */
     while (n->kept && answer->events_n && answer->events[0].position > n->last + 1)
         drop_oldest(n);
     for (uint32_t i = 0; i < answer->events_n; i++) {
@@ -134,7 +134,7 @@ const struct happening *happenings_after(const struct happenings *n, uint64_t po
 {
     const struct happening *found = NULL, *item = TAILQ_LAST(&n->items, happening_list);
 
-    while (item && item->position > position) { /* whoever follows is near the end */
+    while (item && item->position > position) { /* followers are usually near the end */
         found = item;
         item = TAILQ_PREV(item, happening_list, others);
     }

@@ -27,35 +27,35 @@ TAILQ_HEAD(happening_list, happening);
 
 struct happenings {
     struct hub *hub;
-    struct ask *ask;   /* NULL: it is not asked yet */
-    uint64_t base;     /* positions are above it */
-    uint64_t last;     /* the peer's own position of the last one; 0: none yet */
-    bool known;        /* where to begin */
-    uint64_t asked;    /* the number of the question that is on its way; 0: none is */
-    kith_time next_us; /* when the next one is due */
+    struct ask *ask;   /* channel to the peer; NULL until set */
+    uint64_t base;     /* offset added to the peer's event numbers */
+    uint64_t last;     /* the peer's number of the last event; 0 if none yet */
+    bool known;        /* the starting position is known */
+    uint64_t asked;    /* id of the request in flight, or 0 */
+    kith_time next_us; /* time of the next poll */
     uint32_t followers, kept;
-    struct happening_list items; /* the oldest first */
-    struct resource any;         /* changes with each of them */
+    struct happening_list items; /* oldest first */
+    struct resource any;         /* woken by new events */
 };
 
 void happenings_init(struct happenings *n, struct hub *hub);
-void happenings_deinit(struct happenings *n); /* nobody follows any more */
+void happenings_deinit(struct happenings *n); /* no followers may remain */
 
 void happenings_follow(struct happenings *n);
 void happenings_leave(struct happenings *n);
 
 kith_time happenings_deadline(const struct happenings *n);
-/* Asks the peer, when somebody follows and it is time. */
+/* Polls the peer if there are followers and a poll is due. */
 void happenings_run(struct happenings *n);
-/* An answer of the peer. False: to another question. */
+/* Handles a response from the peer. Returns false if it belongs to another request. */
 bool happenings_take(struct happenings *n, uint64_t number, enum wire_kind kind,
                      struct bytes payload);
 
-/* The position of the last one. */
+/* The position of the latest event. */
 uint64_t happenings_position(const struct happenings *n);
-/* Whether all that happened behind this position is here. */
+/* Whether all events after `position` are still buffered. */
 bool happenings_reaches(const struct happenings *n, uint64_t position);
-/* The first behind this position; NULL: none. Borrowed until the next answer. */
+/* Returns the first event after `position`, or NULL. It is valid until the next event_feed_receive(). */
 const struct happening *happenings_after(const struct happenings *n, uint64_t position);
 
 #endif

@@ -7,7 +7,7 @@
 
 struct event_name {
     TAILQ_ENTRY(event_name) by_use;
-    struct bytes name; /* behind it */
+    struct bytes name; /* stored after the struct */
     struct resource resource;
 };
 
@@ -95,7 +95,7 @@ struct resource *event_list_resource(struct event_list *e, struct bytes name)
     return &n->resource;
 }
 
-/* ---- what came ---- */
+/* ---- adding events ---- */
 
 static void change_name(struct event_list *e, struct bytes name)
 {
@@ -136,7 +136,6 @@ static bool is_plain(uint8_t c)
     return isalnum(c) || c == '-' || c == '_' || c == ' ' || c == '/' || c == ':';
 }
 
-/* What stands between ^ and $. */
 static struct bytes inner(struct bytes filter, bool *ret_begin, bool *ret_end)
 {
     *ret_begin = filter.len && filter.data[0] == '^';

@@ -11,13 +11,13 @@
  */
 #include "api/model/directory.h"
 
-#define EVENTS_MAX       256u /* as Consul */
+#define EVENTS_MAX       256u /* the same limit as in Consul */
 #define EVENTS_NAMES_MAX 256u
 
 struct event_seen {
     TAILQ_ENTRY(event_seen) others;
-    struct user_event says; /* in mem */
-    uint64_t index;         /* when it came */
+    struct user_event says; /* allocated in `mem` */
+    uint64_t index;         /* the list's index on arrival */
     struct arena mem;
 };
 
@@ -27,26 +27,27 @@ TAILQ_HEAD(event_seen_list, event_seen);
 TAILQ_HEAD(event_names, event_name);
 
 struct event_list {
-    struct directory *directory; /* its counter, and who is notified of what is waited for */
-    struct event_seen_list seen; /* the oldest first */
-    struct event_names names;    /* the one that was asked for last at the end */
+    struct directory *directory; /* supplies indexes, and wakes watchers */
+    struct event_seen_list seen; /* oldest first */
+    struct event_names names;    /* least recently queried first */
     uint32_t seen_n, names_n;
     struct resource all;
 };
 
 void event_list_init(struct event_list *e, struct directory *directory);
-void event_list_deinit(struct event_list *e); /* nobody waits any more */
+void event_list_deinit(struct event_list *e); /* no watchers may remain */
 
-/* Copies it. */
+/* Copies the event. */
 void event_list_add(struct event_list *e, const struct user_event *says);
 
-/* Of all, or of a name. Borrowed until the next call, or for as long as somebody waits. */
+/* Returns the resource of one event name, or of all events if `name` is empty. It is valid until the next call, or
+ * for as long as it has watchers. */
 struct resource *event_list_resource(struct event_list *e, struct bytes name);
 
-/* Whether a text is of a filter: anything is of the empty one; else it has to have the filter in it, at its begin
- * with ^ before, at its end with $ behind. */
+/* Substring match, optionally anchored by ^ and $. An empty filter matches everything. */
 bool event_match(struct bytes filter, struct bytes text);
-/* A filter that can be read so. Consul takes regular expressions; of these that is what is understood here. */
+/* Whether event_match() supports the filter. Consul accepts any regular expression, but Kith only literals and
+ * anchors. */
 bool event_filter_ok(struct bytes filter);
 
 #endif

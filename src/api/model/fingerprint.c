@@ -22,7 +22,7 @@ struct ulid fingerprint_host(struct bytes name)
     return id;
 }
 
-/* Where it really is. */
+/* The endpoint's external host if it has one, otherwise its node. */
 static struct ulid place_of(const struct lookup_endpoint *e)
 {
     for (uint32_t i = 0; i < e->meta_n; i++) {
@@ -32,7 +32,7 @@ static struct ulid place_of(const struct lookup_endpoint *e)
     return e->node;
 }
 
-struct ranked { /* an endpoint and where it stood: its ports keep their order */
+struct ranked { /* `number` makes the sort stable, so that an instance's ports keep their order */
     const struct lookup_endpoint *endpoint;
     struct ulid place;
     uint32_t number;
@@ -52,7 +52,7 @@ static int compare_ranked(const void *a, const void *b)
     return x->number < y->number ? -1 : x->number > y->number;
 }
 
-/* The tag that was too long to stand in this place. */
+/* Finds the tag at this position that was moved to meta because of its length. */
 static const struct pair *long_tag(const struct lookup_endpoint *e, uint32_t place)
 {
     char key[sizeof(LOOKUP_META_TAG) + 10];
@@ -169,14 +169,14 @@ static uint64_t face_of(const struct lookup_service *s)
     return add_meta(add_tags(/* h= */ 1, s->tags, s->tags_n), s->meta, s->meta_n);
 }
 
-/* ---- tags as they are listed ---- */
+/* ---- tags for the service list ---- */
 
 static int compare_texts(const void *a, const void *b)
 {
     return bytes_compare(*(const struct bytes *)a, *(const struct bytes *)b);
 }
 
-/* All of them, each as often as it is there. */
+/* Collects the tags of the service and its endpoints, with duplicates. The caller frees the array. */
 static struct bytes *all_tags(const struct lookup_service *s, size_t *ret_n)
 {
     size_t max = s->tags_n, count = 0;
@@ -213,7 +213,7 @@ static void list_tags(const struct lookup_service *s, struct buf *out)
     mem_free(all);
 }
 
-/* ---- making ---- */
+/* ---- construction ---- */
 
 enum endpoint_health endpoint_own_health(const struct lookup_endpoint *e)
 {
@@ -240,7 +240,6 @@ static uint32_t count_nodes(const struct lookup_service *s)
     return count;
 }
 
-/* The states that its checks are in. */
 static void note_checks(struct fingerprint *p, const struct lookup_endpoint *e)
 {
     for (uint32_t i = 0; i < e->checks_n; i++) {

@@ -13,45 +13,44 @@
 #define FINGERPRINT_HEALTHS (ENDPOINT_HEALTH_CRITICAL + 1)
 
 struct fingerprint_part {
-    struct ulid
-        node; /* or fingerprint_host() of a host that is no member, for which some node answers */
-    uint64_t hash; /* of all endpoints there */
+    struct ulid node; /* a member's id, or fingerprint_host() of an external host */
+    uint64_t hash;    /* hash of the node's endpoints */
 };
 
 struct fingerprint {
-    uint64_t face;       /* of the service's own tags and meta */
-    struct bytes listed; /* as the list of services shows it: "+" when it has endpoints,
-                                          else "-", and its tags with a NUL behind each */
-    uint32_t healths[FINGERPRINT_HEALTHS]; /* endpoints of each health */
+    uint64_t face; /* hash of the service's own tags and meta */
+    /* The entry in the service list: "+" if there are endpoints, otherwise "-", followed by the NUL-terminated tags. */
+    struct bytes listed;
+    uint32_t healths[FINGERPRINT_HEALTHS]; /* endpoint counts per health state */
     bool checked[FINGERPRINT_HEALTHS]; /* there is a check in that state (endpoint_is_checked()) */
     uint32_t parts_n;
-    struct fingerprint_part parts[]; /* in order of node; `listed` is behind them */
+    struct fingerprint_part parts[]; /* sorted by node; the bytes of `listed` follow */
 };
 
-/* What a host that is no member is called where nodes have their ids: made of its name. */
+/* Derives a node id from the name of an external (non-member) host. */
 struct ulid fingerprint_host(struct bytes name);
 
-/* Its endpoints and those that fail as one list (`endpoints`, none `failing`) in an order that does not change with
- * the distance: by node, or host that is none, and instance; each with its long tags in their places
- * (LOOKUP_META_TAG). The list is in `mem`, the rest is what `s` has. */
+/* Merges `failing` into `endpoints`, and sorts by host and instance, so that the order is independent of distance.
+ * Restores long tags (LOOKUP_META_TAG) to their positions. The list is in `mem`; everything else is borrowed from
+ * `s`. */
 struct lookup_service fingerprint_in_order(const struct lookup_service *s, struct arena *mem);
 
-/* Consul's clients see checks of it: it has a list of them; or Kith started it, it has to be renewed, or it is not
- * well. */
+/* Whether Consul clients see a check for the endpoint: it has explicit checks or a TTL, Kith started it, or it is
+ * unhealthy. */
 bool endpoint_is_checked(const struct lookup_endpoint *e);
 
-/* How it does by its own checks, whatever those of its host say. */
+/* The endpoint's health without the checks of its host. */
 enum endpoint_health endpoint_own_health(const struct lookup_endpoint *e);
 
-/* Of a service in order. */
+/* `s` must come from fingerprint_normalize(). */
 struct fingerprint *fingerprint_new(const struct lookup_service *s);
-void fingerprint_free(struct fingerprint *p); /* may be given NULL */
+void fingerprint_free(struct fingerprint *p); /* accepts NULL */
 
 bool fingerprint_equal(const struct fingerprint *a, const struct fingerprint *b);
 bool fingerprint_is_on(const struct fingerprint *p, const struct ulid *node);
 
-/* Calls `differs` with each node whose endpoints, or what is said of them, are not the same in both. Either may be
- * NULL: a service without endpoints. */
+/* Calls `differs` for each node whose endpoints differ, and for all nodes if the service's tags or meta differ. NULL
+ * stands for a service without endpoints. */
 void fingerprint_compare(const struct fingerprint *a, const struct fingerprint *b,
                          void (*differs)(void *arg, const struct ulid *node), void *arg);
 

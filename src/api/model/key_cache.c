@@ -45,7 +45,7 @@ static void disown(struct bytes b)
     mem_free((void *)(uintptr_t)b.data);
 }
 
-/* ---- life ---- */
+/* ---- setup and teardown ---- */
 
 void key_cache_init(struct key_cache *s, struct directory *directory)
 {
@@ -127,7 +127,7 @@ static struct key_cache_key *find(const struct key_cache *s, struct bytes name)
     return k ? k : TREE_FIND(key_cache_keys, &all->lost, &key);
 }
 
-/* The oldest that nobody waits for is forgotten when there are too many. */
+/* Evicts the oldest unwatched absent keys beyond KEY_CACHE_GONE_MAX. */
 static void forget_some(struct key_cache *s)
 {
     struct key_cache_key *k, *next;
@@ -142,7 +142,7 @@ static void forget_some(struct key_cache *s)
     }
 }
 
-/* One that is not there. */
+/* The new entry starts as absent. */
 static struct key_cache_key *add_key(struct key_cache *s, struct bytes name)
 {
     struct key_cache_key *k = mem_alloc(sizeof(*k));
@@ -217,7 +217,7 @@ struct resource *key_cache_view_resource(struct key_cache *s, enum key_cache_kin
     return &v->resource;
 }
 
-/* ---- what changes with a key ---- */
+/* ---- key changes ---- */
 
 struct bytes key_cache_fold(struct bytes name, struct bytes prefix, struct bytes separator)
 {
@@ -230,7 +230,7 @@ struct bytes key_cache_fold(struct bytes name, struct bytes prefix, struct bytes
     return name;
 }
 
-/* Whether a list of names has this one only because of that key. */
+/* Whether no other key produces the same entry in this listing. */
 static bool shows_it_alone(const struct key_cache *s, const struct key_cache_view *v,
                            struct bytes name)
 {
@@ -242,7 +242,7 @@ static bool shows_it_alone(const struct key_cache *s, const struct key_cache_vie
                            v->separator);
 
     if (!cut)
-        return true; /* listed by itself */
+        return true; /* the key has its own entry */
     for (k = key_cache_first(s, folded); k; k = key_cache_next(s, k, folded)) {
         if (!bytes_equal(k->key, name))
             return false;
@@ -250,7 +250,7 @@ static bool shows_it_alone(const struct key_cache *s, const struct key_cache_vie
     return true;
 }
 
-/* `names`: the key has come, or has gone. */
+/* `names_changed` is set if the key was created or deleted. */
 static void touch_views(struct key_cache *s, struct bytes name, bool names)
 {
     struct key_cache_view *v;
@@ -291,7 +291,8 @@ struct key_info key_cache_key_shown(const struct key_info *told)
     return info;
 }
 
-/* Its resource has the key's index, unless somebody may know another state by that one, or a later one. */
+/* Uses the key's own index if that is above the resource's previous index. Otherwise clients could mistake it for a
+ * state they know, so a new index is used. */
 static void change_key(struct key_cache *s, struct key_cache_key *k, bool unknown)
 {
     uint64_t former = unknown ? 0 : k->resource.index;
@@ -370,7 +371,7 @@ static void tell_session(struct key_cache *s, const struct told_session *said)
             lose_session(s, t);
         return;
     }
-    if (t) { /* what was opened never changes, but for the peer that answers for it */
+    if (t) { /* a session is immutable, except for the host responsible for it */
         t->told = s->round;
         if (!ulid_equal(&t->says.node, &said->node)) {
             touch_node(s, &t->says.node);
@@ -391,7 +392,7 @@ static void tell_session(struct key_cache *s, const struct told_session *said)
     touch_node(s, &said->node);
 }
 
-/* ---- all ---- */
+/* ---- applying effects ---- */
 
 static void drop_untold(struct key_cache *s)
 {
@@ -479,7 +480,7 @@ const struct told_session *key_cache_next_session(const struct key_cache *s,
     return next ? &next->says : NULL;
 }
 
-/* One that is not there can only be waited for with all others. */
+/* An unknown session can only be watched through the list of all sessions. */
 struct resource *key_cache_session_resource(struct key_cache *s, const struct ulid *id)
 {
     struct key_cache_session *t = find_session(s, id);

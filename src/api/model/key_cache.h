@@ -27,17 +27,17 @@
 
 struct key_cache_key {
     TREE_ENTRY(key_cache_key) by_name;
-    TAILQ_ENTRY(key_cache_key) by_age; /* of those that are gone, beside */
+    TAILQ_ENTRY(key_cache_key) by_age; /* links the absent keys */
     struct bytes name;                 /* owned */
     bool there;
-    struct key_info info; /* its name and value are owned; indexes are those of clients */
+    struct key_info info; /* owns the value; indexes are in the clients' form */
     struct resource resource;
-    uint64_t told; /* in which round of telling all again */
+    uint64_t told; /* the last rebuild round that reported it */
 };
 
 struct key_cache_session {
     TREE_ENTRY(key_cache_session) by_id;
-    struct told_session says; /* in mem */
+    struct told_session says; /* the session as the peer reported it; allocated in `mem` */
     struct resource resource;
     uint64_t told;
     struct arena mem;
@@ -54,45 +54,46 @@ TAILQ_HEAD(key_cache_gone, key_cache_key);
 TAILQ_HEAD(key_cache_used, key_cache_view);
 
 struct key_cache {
-    struct directory *directory;      /* its counter, and who is notified of what is waited for */
-    struct key_cache_keys keys, lost; /* those that are there; those that are gone, by name too */
+    struct directory *directory;      /* supplies indexes, and wakes watchers */
+    struct key_cache_keys keys, lost; /* existing and absent keys, both by name */
     struct key_cache_sessions sessions;
     struct key_cache_views views;
     struct key_cache_gone gone;
-    struct key_cache_used used; /* the one that was asked for last at the end */
+    struct key_cache_used used; /* views, least recently queried first */
     uint32_t gone_n, views_n;
-    uint64_t floor; /* of keys that nothing is known of */
+    uint64_t floor; /* the index of unknown keys */
     uint64_t round;
-    uint64_t number;        /* of the last effect that was taken in */
-    bool ready;             /* all has been told once */
-    struct resource caught; /* changes with each of them */
+    uint64_t number;        /* sequence number of the last applied effect */
+    bool ready;             /* the first full report has arrived */
+    struct resource caught; /* woken after each effect */
     struct resource all_sessions;
 };
 
 void key_cache_init(struct key_cache *s, struct directory *directory);
-void key_cache_deinit(struct key_cache *s); /* nobody waits any more */
+void key_cache_deinit(struct key_cache *s); /* no watchers may remain */
 
 void key_cache_tell(struct key_cache *s, const struct effect_keys *e);
 
-/* A key as the peer tells it, with the indexes that clients have. */
+/* Converts the HLC timestamps in a key from the peer to the indexes that clients see. */
 struct key_info key_cache_key_shown(const struct key_info *told);
 
-/* NULL: there is no such key. */
+/* Returns NULL if there is no such key. */
 const struct key_info *key_cache_find(const struct key_cache *s, struct bytes name);
-/* In order of name, those that begin so; NULL at the end. */
+/* Iterates over the keys with `prefix` in name order. Returns NULL at the end. */
 const struct key_info *key_cache_first(const struct key_cache *s, struct bytes prefix);
 const struct key_info *key_cache_next(const struct key_cache *s, const struct key_info *k,
                                       struct bytes prefix);
-/* A name as a list with this separator shows it: up to the first one behind the prefix, and with it. */
+/* Truncates `name` after the first separator that follows the prefix, as in a key listing. */
 struct bytes key_cache_fold(struct bytes name, struct bytes prefix, struct bytes separator);
 
-/* NULL: there is none. */
+/* Returns NULL if there is no such session. */
 const struct told_session *key_cache_session(const struct key_cache *s, const struct ulid *id);
 const struct told_session *key_cache_first_session(const struct key_cache *s);
 const struct told_session *key_cache_next_session(const struct key_cache *s,
                                                   const struct told_session *t);
 
-/* Resources, borrowed until the next call of these or of key_cache_tell(), or for as long as somebody waits. */
+/* A resource is valid until the next call of these functions or of key_cache_apply(), or for as long as it has
+ * watchers. */
 struct resource *key_cache_key_resource(struct key_cache *s, struct bytes name);
 struct resource *key_cache_view_resource(struct key_cache *s, enum key_cache_kind kind,
                                          struct bytes prefix, struct bytes separator);

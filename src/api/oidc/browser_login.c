@@ -115,7 +115,8 @@ static void read_request_head(int fd, char request[REQUEST_MAX])
         request[len += (size_t)n] = '\0';
 }
 
-/* False: the request is not the redirect of this login. Otherwise it sets the code, or the reason why there is none. */
+/* Returns false if the request is not the redirect of this login. Otherwise sets f->code, or appends the error to
+ * f->why. */
 static bool serve_redirect(struct flow *f, int fd)
 {
     char request[REQUEST_MAX];

@@ -11,8 +11,9 @@
 /*
  * `issuer` is an item of GET /api/v1/login. `open_url` shows the issuer's page to the user, and must not block.
  *
- * Returns the body for POST /api/v1/login, which the caller releases. It has an ID token, or for a client with a secret
- * the authorization code, which only a host can redeem. NULL: the reason was appended to *why, and is untrusted text.
+ * Returns the body for POST /api/v1/login, which the caller releases. It has an ID token or, for a client with a
+ * secret, the authorization code, which only a host can redeem. On failure, returns NULL and appends the reason, which
+ * is untrusted text, to *why.
  */
 json_t *browser_login_run(const json_t *issuer, void (*open_url)(const char *url), int timeout_ms,
                           struct buf *why);

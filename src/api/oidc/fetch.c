@@ -79,7 +79,7 @@ static long perform(const struct oidc_request *r, struct buf *body, struct buf *
     return got.failure ? 0 : got.status;
 }
 
-/* As Kith says it, or as OAuth does. */
+/* Extracts the message from an error in Kith's or OAuth's format. */
 static const char *reason_of(const json_t *answer)
 {
     const char *own = oidc_text(json_object_get(answer, "error"), "text");

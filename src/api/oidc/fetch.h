@@ -19,19 +19,19 @@ struct oidc_request {
     long *ret_max_age_s; /* set if the response's Cache-Control has a max-age; may be NULL */
 };
 
-/* The JSON of a response with status 200, which the caller releases. NULL: the reason was appended to *why. It may
- * quote the server, so it is untrusted text. */
+/* Returns the JSON of a response with status 200, which the caller releases. Otherwise returns NULL and appends the
+ * reason to *why. The reason may quote the server, so it is untrusted text. */
 json_t *oidc_fetch(const struct oidc_request *request, struct buf *why);
 
-/* Whether the URL is plain http to this machine. */
+/* Whether the URL is plain http to a loopback address. */
 bool oidc_is_loopback(const char *url);
 
 /* Appends a field to a query, or to a form (application/x-www-form-urlencoded). */
 void oidc_add_field(struct buf *out, const char *name, const char *value);
-/* Appends the value alone, encoded likewise. */
+/* Appends a percent-encoded value. */
 void oidc_encode(struct buf *out, const char *value);
 
-/* A member that is a string; "" if there is none. */
+/* Returns a string member of a JSON object, or "" if there is none. */
 const char *oidc_text(const json_t *object, const char *name);
 
 #endif

@@ -1,8 +1,8 @@
 #ifndef KITH_OIDC_ISSUER_H
 #define KITH_OIDC_ISSUER_H
 /*
- * What a client asks of an OpenID Connect issuer. Sources: OpenID Connect Core and Discovery 1.0; RFC 6749, 7517 and
- * 7636. This module does not verify ID tokens (api/http/jwt.h).
+ * Client requests to an OpenID Connect issuer. Sources: OpenID Connect Core and Discovery 1.0; RFC 6749, 7517 and 7636.
+ * This module does not verify ID tokens (api/http/jwt.h).
  *
  * Requests block, as in fetch.h. A function that fails appends the reason to *why.
  */
@@ -12,10 +12,11 @@
  * loopback. */
 json_t *oidc_discover(const char *issuer, struct buf *why);
 
-/* Appends a JWK set with only what verifies signatures: no certificates, and nothing private. Fails if there is no
- * such key, or if the result does not fit into a login_row. */
+/* Appends a JWK set reduced to its public key parameters, without certificates or private parts. Fails if there is
+ * no public key, or if the result does not fit into a login_row. */
 bool oidc_public_keys(struct buf *out, const json_t *set, struct buf *why);
-/* Likewise, with the keys that the issuer publishes now. For `ret_max_age_s`, see struct oidc_request. */
+/* Fetches the issuer's current keys, and reduces them with oidc_public_keys(). For `ret_max_age_s`, see struct
+ * oidc_request. */
 bool oidc_fetch_keys(struct buf *out, const json_t *metadata, long *ret_max_age_s, struct buf *why);
 
 struct oidc_grant {

@@ -11,11 +11,11 @@
 
 struct rendering {
     struct bytes name, prefix;
-    const struct regex *pattern; /* it fits the name; NULL: there is none that does */
+    const struct regex *pattern; /* NULL unless it matches the name */
     struct arena *mem;
 };
 
-/* What stands for a placeholder, without "${" and "}". False: it is none. */
+/* Resolves a placeholder, given without "${" and "}". Returns false if it is unknown. */
 static bool value_of(const struct rendering *r, struct bytes what, struct bytes *ret)
 {
     *ret = (struct bytes){0};
@@ -97,9 +97,9 @@ const char *query_fault(const struct prepared_query *q, struct arena *mem)
     return NULL;
 }
 
-/* ---- which endpoints ---- */
+/* ---- selecting endpoints ---- */
 
-/* Without regard to case, as Consul does. */
+/* Case-insensitive, as in Consul. */
 static bool is_among(struct bytes tag, const struct bytes *tags, uint32_t n)
 {
     for (uint32_t i = 0; i < n; i++) {

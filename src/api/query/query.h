@@ -16,16 +16,16 @@
 #include "core/wire/effect.h"
 #include "lib/base/arena.h"
 
-#define QUERY_STEPS 10000u /* that a template's expression may take */
+#define QUERY_STEPS 10000u /* step limit for matching a template's regular expression */
 
-/* The query as it is for this name. What its expression would take too long for is as if it did not fit. All in mem, or
- * borrowed. */
+/* Expands a template for `name`. A regular expression that exceeds QUERY_STEPS counts as not matching. The result is
+ * in `mem`, or borrowed from `q`. */
 struct prepared_query query_for(const struct prepared_query *q, struct bytes name,
                                 struct arena *mem);
-/* Why it can never be answered; NULL: it can. */
+/* Returns an error message, or NULL if the query is valid. */
 const char *query_fault(const struct prepared_query *q, struct arena *mem);
 
-/* The endpoint is one that it asks for. `node`: its member; NULL: it is not known. */
+/* Whether the query selects the endpoint. `node` is the endpoint's member, or NULL if unknown. */
 bool query_wants(const struct prepared_query *q, const struct lookup_service *s,
                  const struct lookup_endpoint *e, const struct lookup_member *node);
 

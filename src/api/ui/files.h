@@ -5,15 +5,15 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define WEB_FILES "files/" /* what they lie in whose path names their content */
+#define WEB_FILES "files/" /* prefix of content-addressed paths */
 
 struct web_file {
-    const char *path; /* behind /ui/ */
+    const char *path; /* relative to the dashboard's root URL */
     const char *type;
-    const unsigned char *data; /* by gzip */
+    const unsigned char *data; /* gzip-compressed */
     size_t len;
     uint64_t tag;
-    bool lasting; /* the path names this content, and never another */
+    bool lasting; /* the path is content-addressed, and can be cached forever */
 };
 
 extern const struct web_file web_files[];

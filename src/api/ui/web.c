@@ -11,7 +11,7 @@
 
 #define TOKEN_FILE "http.token"
 
-/* Nothing from elsewhere, nothing inline, no text that becomes markup, no frame around it. */
+/* Forbids other origins, inline code, strings used as markup (Trusted Types) and framing. */
 #define POLICY                                                                                      \
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " \
     "manifest-src 'self'; worker-src 'self'; base-uri 'none'; form-action 'none'; "                 \
@@ -50,7 +50,7 @@ static void show_file(struct exchange *x)
 {
     const struct web_file *f = find(x->match.args[0]);
 
-    if (!f && is_of_files(x->match.args[0])) { /* of another version */
+    if (!f && is_of_files(x->match.args[0])) { /* an asset of another Kith version */
         answer_error(x, 404, "not_found", "this version of Kith has no such file: reload the page");
         x->answer.headers = never_kept;
         return;
@@ -64,7 +64,6 @@ static void show_file(struct exchange *x)
     x->answer.headers = f->lasting ? lasting : asked_anew;
 }
 
-/* Whoever types the address alone wants the pages. */
 static void show_way(struct exchange *x)
 {
     static const struct answer_header to[] = {{"Location", "/ui/"}, {NULL, NULL}};
@@ -116,7 +115,7 @@ static void set_cookie(struct exchange *x, const char *value, kith_time lasts_us
     buf_deinit(&cookie);
 }
 
-/* The body is the token, as it stands in its file or was copied from there. */
+/* The body is the token. Trims the whitespace that comes from its file or from pasting. */
 static struct bytes token_of(const struct exchange *x)
 {
     struct bytes token = buf_bytes(&x->body);

@@ -1,4 +1,4 @@
-/* Kith's own API: who may do what (docs/guides/secure/rbac.md). */
+/* API routes for access control: permissions, roles, tokens and single sign-on (docs/guides/secure/rbac.md). */
 #include "api/http/login.h"
 #include "api/v1/native.h"
 #include "api/v1/native_ask.h"
@@ -7,7 +7,7 @@
 #include "formats/spec/role_file.h"
 #include "formats/spec/units.h"
 
-/* ---- who may what ---- */
+/* ---- permission checks ---- */
 
 void native_can(struct exchange *x)
 {
@@ -87,7 +87,7 @@ static void native_give_token(struct exchange *x, struct put_token *request)
     native_ask(x, WIRE_PUT_TOKEN, request, created);
 }
 
-/* `expires` is taken out of the body, which then is a token's row. */
+/* Removes `expires` from the body, and parses the rest as a token_row. */
 static bool read_token(struct exchange *x, json_t *body, struct put_token *ret)
 {
     const json_t *expires = json_object_get(body, "expires");
@@ -150,7 +150,8 @@ static json_t *text_of(struct bytes text)
     return json_stringn(text.len ? (const char *)text.data : "", text.len);
 }
 
-/* For anybody: it is what a browser is sent to the issuer with. */
+/* Lists the issuers for login. Needs no authentication, since a browser's redirect to the issuer reveals the same
+ * values. */
 void native_ways_in(struct exchange *x)
 {
     json_t *all = json_array();

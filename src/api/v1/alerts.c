@@ -10,7 +10,7 @@
 
 /* ---- alerts ---- */
 
-/* In the exchange's memory; empty: the body does not say it. */
+/* Copies a string member to x->mem. Empty if it is absent. */
 static struct bytes text_of(struct exchange *x, const json_t *body, const char *key)
 {
     const char *text = json_string_value(json_object_get(body, key));
@@ -18,7 +18,7 @@ static struct bytes text_of(struct exchange *x, const json_t *body, const char *
     return arena_bytes(&x->mem, bytes_str(text ? text : ""));
 }
 
-/* {"by": ...}, or nothing */
+/* Optional body: {"by": ...} */
 void native_ack_alert(struct exchange *x)
 {
     json_t *body = native_body(x);
@@ -31,7 +31,7 @@ void native_ack_alert(struct exchange *x)
     json_decref(body);
 }
 
-/* {"what": ..., "for": "2h", "why": ..., "by": ...} */
+/* Body: {"what": ..., "for": "2h", "why": ..., "by": ...} */
 void native_silence(struct exchange *x)
 {
     json_t *body = native_body(x);

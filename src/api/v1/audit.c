@@ -1,4 +1,4 @@
-/* The audit log by HTTP (docs/guides/secure/audit-log.md): one host's at a time. */
+/* API routes for the audit log (docs/guides/secure/audit-log.md). A request reads the log of one host. */
 #include "core/wire/gen/audit.h"
 #include "api/v1/native.h"
 #include "api/v1/native_ask.h"

@@ -4,7 +4,7 @@
 #include "formats/spec/batch_file.h"
 #include "formats/spec/service_file.h"
 
-/* What a batch has that cannot be found from here; NULL: nothing. */
+/* Returns an error message if the batch refers to files on the client, otherwise NULL. */
 static const char *out_of_reach(const struct batch_file *file)
 {
     const char *why = NULL;
@@ -48,7 +48,7 @@ void native_undo_command(struct exchange *x)
         native_ask(x, WIRE_CHANGE, &request, native_accepted);
 }
 
-/* In the peer's order, and whole: these lists have no ids to page by. */
+/* Responds with the whole list in the peer's order. These lists have no ids to paginate by. */
 static void in_order(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
     json_t *items = native_items(x, kind, payload);

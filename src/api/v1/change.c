@@ -1,4 +1,4 @@
-/* Kith's own API: what changes something. Each is the message that `kith` sends, and the peer asks who may. */
+/* API routes that change state. Each sends the same message as `kith`, and the peer authorizes it. */
 #include "api/v1/native.h"
 #include "api/v1/native_ask.h"
 #include "core/wire/gen/bridge.h"
@@ -32,7 +32,7 @@ void native_submit(struct exchange *x)
         ask_change(x, &request);
 }
 
-/* Of the service that the path names, or of all. */
+/* Targets the service in the path, or all services if the path names none. */
 static void change(struct exchange *x, enum command_kind kind)
 {
     struct change request = {0};
@@ -164,7 +164,7 @@ void native_drop_data(struct exchange *x)
 
 /* ---- health checks ---- */
 
-/* They take as long as the check's own time-out says, and the peer bounds it. */
+/* Uses the maximum timeout, since the peer bounds the wait by the check's own timeout. */
 static void check(struct exchange *x, exchange_answered *answered)
 {
     struct check_now request = {0};
@@ -176,7 +176,7 @@ static void check(struct exchange *x, exchange_answered *answered)
     native_ask(x, WIRE_CHECK_NOW, &request, answered);
 }
 
-/* A path of one instance may name it by its service. */
+/* The path may name a service in place of its only instance. */
 static void one_check(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
     json_t *items = native_items(x, kind, payload);
@@ -200,7 +200,7 @@ void native_check_instance(struct exchange *x)
 
 /* ---- service files ---- */
 
-/* Programs beside the file are beside nothing here. */
+/* A request body has no directory to resolve relative programs against. */
 const char *native_beside(const struct service_file *file)
 {
     for (uint32_t i = 0; i < file->count; i++) {
@@ -225,7 +225,7 @@ static int read_services(void *ret, struct bytes text, struct arena *mem,
     return service_file_read(ret, text, mem, errors);
 }
 
-/* The body is a service file. False: it has errors, which are the answer. */
+/* Parses the body as a service file. If this returns false, the handler must return; see native_file(). */
 static bool read_file(struct exchange *x, struct service_file *ret)
 {
     bool read = native_file(x, read_services, ret, sizeof(*ret));
@@ -276,7 +276,7 @@ void native_apply(struct exchange *x)
 
 /* ---- endpoints that Kith did not start ---- */
 
-/* Encodes each; what they lack is said by the answer. */
+/* Validates and encodes each registration. Responds with an error and returns false if one is invalid. */
 static bool read_many(struct exchange *x, const json_t *list, struct register_endpoints *ret)
 {
     struct bytes *encoded = arena_array(&x->mem, json_array_size(list), sizeof(*encoded));
@@ -356,11 +356,9 @@ void native_end_session(struct exchange *x)
         native_ask(x, WIRE_END_SESSION, &request, native_one);
 }
 
-/* ---- members ---- */
+/* ---- pub/sub ---- */
 
-/* ---- others ---- */
-
-/* The body is the message, whatever it is. */
+/* The body is published as is. */
 void native_publish(struct exchange *x)
 {
     struct bytes body = buf_bytes(&x->body);

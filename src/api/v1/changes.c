@@ -1,20 +1,20 @@
-/* Kith's own API: what changes, as it does. */
+/* API routes that stream changes, events and pub/sub messages. */
 #include "api/http/messages.h"
 #include "api/v1/native.h"
 #include "api/v1/native_ask.h"
 
-/* Where it goes on: 0; TARGET_ABSENT: with all; TARGET_BAD. */
+/* Reads the position to resume from. Returns 0, TARGET_BAD, or TARGET_ABSENT to use the stream's default start. */
 static int read_position(const struct exchange *x, bool happenings, uint64_t *ret)
 {
     struct bytes after = target_get(&x->target, "after");
 
-    if (x->last_event.len) /* an EventSource that comes again asks by the same URL */
+    if (x->last_event.len) /* a reconnecting EventSource repeats its original URL */
         after = x->last_event;
     if (!after.len)
         return TARGET_ABSENT;
     if (!bytes_equal_str(after, "now"))
         return read_number(after, ret);
-    if (happenings) /* they begin there */
+    if (happenings) /* event streams start now by default */
         return TARGET_ABSENT;
     *ret = x->hub->directory.index;
     return 0;

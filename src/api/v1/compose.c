@@ -1,8 +1,8 @@
 /*
- * Compose files over HTTP. A worker (api/http/worker.h) reads the file and resolves its images.
+ * API routes for Compose files. A worker thread (api/http/worker.h) parses the file and resolves its images.
  *
- * A deploy takes the steps of `kith deploy`: get_stacks for the digests in use, the worker that loads, get_pushed, the
- * worker that resolves, get_plan, and apply.
+ * A deploy has the same steps as `kith deploy`: get_stacks for the digests in use, loading in the worker, get_pushed,
+ * resolving in the worker, get_plan, and apply.
  */
 #include "api/http/http_auth.h"
 #include "api/http/worker.h"
@@ -25,12 +25,12 @@ struct compose_job {
     struct compose_context c;
     struct compose_request request;
     struct compose_project project;
-    char *model; /* of `compose config`, as JSON; from malloc() */
+    char *model; /* the JSON output of `compose config`; from malloc() */
 
     struct stack_list deployed;
     struct translated services;
     struct get_pushed lookup;
-    struct image_facts *pushed; /* NULL: the lookup has not been answered */
+    struct image_facts *pushed; /* NULL until the response to `lookup` arrives */
     struct get_plan plan;
     struct apply apply;
     json_t *answer;
@@ -46,7 +46,7 @@ static void destroy(void *data)
     arena_deinit(&job->mem);
 }
 
-/* NULL: the request has been answered. */
+/* Returns NULL after responding with an error. */
 static struct compose_job *begin(struct exchange *x, bool deploys)
 {
     struct compose_job *job = worker_reserve(x, sizeof(*job), destroy);
@@ -57,7 +57,7 @@ static struct compose_job *begin(struct exchange *x, bool deploys)
     return compose_request_read(&job->request, x, deploys, &job->mem) ? job : NULL;
 }
 
-/* NULL: it is still being worked on, or its errors are the answer. */
+/* Returns NULL while the worker runs, or after responding with the job's errors. */
 static struct compose_job *finished(struct exchange *x)
 {
     struct compose_job *job = worker_has_ended(x) ? worker_data(x) : NULL;
@@ -220,7 +220,7 @@ static void on_plan(struct exchange *x, enum wire_kind kind, struct bytes payloa
         native_ask(x, WIRE_APPLY, &job->apply, on_applied);
 }
 
-/* An option such as dry_run must not pass unnoticed in the query. */
+/* Rejects other parameters, so that an option such as dry_run is not silently ignored in the query. */
 static bool read_query(struct exchange *x, struct apply *ret)
 {
     json_t *query = native_query(x);
@@ -237,7 +237,8 @@ static bool read_query(struct exchange *x, struct apply *ret)
     return good;
 }
 
-/* The peer checks all permissions later. This one keeps others from making the host contact registries. */
+/* The peer checks all permissions later. This early check keeps unauthorized callers from making the host contact
+ * image registries. */
 static void begin_deploy(struct exchange *x)
 {
     struct bytes stack = x->match.args[0];

@@ -9,7 +9,7 @@ static const char *text_of(json_t *value, struct arena *mem)
     return arena_str(mem, bytes_str(json_string_value(value)));
 }
 
-/* These return NULL, or what the value has to be. */
+/* These readers return NULL on success, or else a description of the expected value. */
 
 static const char *read_text(const char **ret, json_t *value, struct arena *mem)
 {

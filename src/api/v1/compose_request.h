@@ -13,8 +13,8 @@ struct compose_request {
     bool pull, remove_orphans, dry_run;
 };
 
-/* `deploys`: it may have the options of a deploy; else it may have a name. The result lies in mem. False: the answer
- * says what is wrong. */
+/* With `is_deploy`, the body may have deploy options; otherwise it may have `name`. Allocates in `mem`. Returns
+ * false after responding with an error. */
 bool compose_request_read(struct compose_request *ret, struct exchange *x, bool deploys,
                           struct arena *mem);
 

@@ -1,7 +1,7 @@
 /*
- * The values that feature flags have for a user, out of this host's lookup file: by Kith's own API, and by
- * OpenFeature's Remote Evaluation Protocol (source: service/openapi.yaml of github.com/open-feature/protocol). The peer
- * is not asked.
+ * Evaluates feature flags for a user from this host's lookup file, without a request to the peer. Serves Kith's own API
+ * and OFREP, OpenFeature's Remote Evaluation Protocol (source: service/openapi.yaml of
+ * github.com/open-feature/protocol).
  */
 #include "api/v1/native.h"
 #include "api/v1/native_ask.h"
@@ -23,7 +23,7 @@ static struct flag_asker asker_of(struct bytes user, struct bytes service)
                                .service_len = service.len};
 }
 
-/* 0, and a new reference in *ret; or an enum lookup_problem. */
+/* Returns 0 and stores a new reference in *ret, or returns an enum lookup_problem. */
 static int evaluate_in(const struct lookup_map *map, struct bytes flag, struct flag_asker *who,
                        json_t **ret)
 {
@@ -68,7 +68,7 @@ void native_flag_value(struct exchange *x)
 
 /* ---- OFREP ---- */
 
-/* `code` NULL: of the server, which has none. */
+/* `code` is NULL for server errors, which have no OFREP error code. */
 static void fail(struct exchange *x, unsigned status, const char *code, const char *details)
 {
     const char *key = x->match.args_n && code ? arena_str(&x->mem, x->match.args[0]) : NULL;
@@ -78,7 +78,8 @@ static void fail(struct exchange *x, unsigned status, const char *code, const ch
         json_pack("{s:s*, s:s*, s:s}", "key", key, "errorCode", code, "errorDetails", details));
 }
 
-/* Integers are taken as their digits: many applications count their users. False: it is something else. */
+/* Accepts a string, or an integer as its digits, since many applications have numeric user ids. Returns false for
+ * any other non-null value. */
 static bool read_name(const json_t *value, struct bytes *ret, struct arena *mem)
 {
     struct bytes token = json_exact_token(value);
@@ -97,7 +98,7 @@ static bool read_name(const json_t *value, struct bytes *ret, struct arena *mem)
     return good;
 }
 
-/* False: it cannot be read, which is the answer. */
+/* Returns false after responding with an error. */
 static bool read_context(struct exchange *x, struct flag_asker *ret)
 {
     json_t *body = x->body.len ? json_exact_read(buf_bytes(&x->body), 0, NULL) : json_object();
@@ -148,7 +149,7 @@ static int by_name(const void *a, const void *b)
     return strcmp(a, b);
 }
 
-/* By name, so that the answer and its ETag stay the same when the file is replaced. */
+/* Sorts by name, so that the response and its ETag stay the same when the file is replaced. */
 static json_t *evaluate_all(const struct lookup_map *map, struct flag_asker *who)
 {
     char name[lookup_room(LOOKUP_NAME_MAX)] = "";

@@ -1,4 +1,4 @@
-/* Kith's own API: feature flags as they are defined, and what applications report about them
+/* API routes that define feature flags, and accept applications' reports about them
  * (docs/guides/deploy/feature-flags.md). */
 #include "api/v1/native.h"
 #include "api/v1/native_ask.h"
@@ -19,7 +19,7 @@ void native_put_flags(struct exchange *x)
     native_ask(x, WIRE_PUT_FLAGS, &request, native_one);
 }
 
-/* NULL, or what is wrong with it. Texts stay in the JSON. */
+/* Returns an error message, or NULL. The report borrows its strings from `item`. */
 static const char *read_report(json_t *item, struct flag_report *ret, json_error_t *error)
 {
     const char *user, *service = "";

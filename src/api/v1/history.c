@@ -6,7 +6,8 @@
 #include "formats/view/view_history.h"
 #include "lib/os/clock.h"
 
-/* Unix milliseconds, or so long ago. False: neither, and the answer says so. Not given: 0. */
+/* Parses Unix milliseconds or an age; *ret is 0 if the parameter is absent. Returns false after responding with an
+ * error. */
 static bool read_time(struct exchange *x, const char *name, int64_t *ret)
 {
     struct bytes text = target_get(&x->target, name);

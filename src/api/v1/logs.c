@@ -19,13 +19,13 @@ static void show_log(struct exchange *x, enum wire_kind kind, struct bytes paylo
         answer_error(x, 500, "internal", "cannot parse the daemon's response");
         return;
     }
-    x->unsettled = logs.data.len == 0; /* more of it is waited for */
+    x->unsettled = logs.data.len == 0; /* with `wait`, block until there is output */
     if (target_flag(&x->target, "raw")) {
         answer_text(x, "application/octet-stream", "");
         buf_append(&x->answer.body, logs.data.data, logs.data.len);
         return;
     }
-    /* One byte that is no text becomes three. */
+    /* Each invalid byte becomes a three-byte replacement character. */
     struct bytes text = wire_text_make(&x->mem, logs.data, 3 * logs.data.len);
 
     native_answer(
@@ -48,7 +48,7 @@ void native_logs(struct exchange *x)
     native_ask(x, WIRE_GET_LOGS, &request, show_log);
 }
 
-/* ---- the outputs of a service ---- */
+/* ---- stored logs of a service ---- */
 
 static json_t *json_of_text(struct bytes text)
 {

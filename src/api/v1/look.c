@@ -1,4 +1,4 @@
-/* Kith's own API: what the peer is asked about, as `kith` asks it. */
+/* Read-only API routes that send the peer the same queries as `kith`. */
 #include "api/v1/native.h"
 #include "api/v1/native_ask.h"
 #include "core/wire/gen/bridge.h"
@@ -7,11 +7,11 @@
 #include "core/wire/text.h"
 #include "formats/view/view.h"
 
-#define COMMANDS_MAX 1000u /* the newest are what a list is made of */
+#define COMMANDS_MAX 1000u /* a list has only the newest commands */
 
 /* ---- members ---- */
 
-/* The item of the answer that has the path's segment as this or that; 404: none has. */
+/* Responds with the item whose `key` or `alt_key` member equals the path argument, or with 404. */
 static void one_that_has(struct exchange *x, json_t *items, const char *this, const char *that)
 {
     struct bytes who = x->match.args[0];
@@ -108,14 +108,14 @@ void native_what_if(struct exchange *x)
     native_ask(x, WIRE_GET_WHAT_IF, &request, native_one);
 }
 
-/* ---- what happened ---- */
+/* ---- commands and events ---- */
 
 void native_commands(struct exchange *x)
 {
     native_ask(x, WIRE_GET_COMMANDS, &(struct get_commands){.limit = COMMANDS_MAX}, native_list);
 }
 
-/* It goes on: whoever waits is told when it is over, whichever way. */
+/* With `wait`, blocks until the command has finished, successfully or not. */
 static void one_command(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
     struct arena mem = {0};
@@ -138,12 +138,13 @@ void native_command(struct exchange *x)
         native_ask(x, WIRE_GET_COMMANDS, &request, one_command);
 }
 
-/* As they happened; the peer has counted them already. */
+/* Keeps chronological order. The peer has already applied the limit. */
 static void list_events(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
     json_t *items = native_items(x, kind, payload);
 
-    x->unsettled = items && json_array_size(items) == 0; /* the next one is waited for */
+    /* With `wait`, block until the next event. */
+    x->unsettled = items && json_array_size(items) == 0;
     if (items)
         native_answer_list(x, items, NULL);
 }

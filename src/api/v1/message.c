@@ -40,7 +40,7 @@ static int read_bool(struct reader *r, const struct wire_field *f, void *p, cons
     return 0;
 }
 
-/* Signed fields of requests are times, of which none is before 1970. */
+/* Also reads signed fields: in requests these are Unix times, which are never negative. */
 static int read_unsigned(struct reader *r, const struct wire_field *f, void *p, const json_t *value)
 {
     uint64_t number = 0;
@@ -58,7 +58,7 @@ static int read_unsigned(struct reader *r, const struct wire_field *f, void *p, 
     return 0;
 }
 
-/* What can be said instead, for people. */
+/* Reports an error that lists the valid enum values. */
 static int refuse_name(struct reader *r, const struct wire_field *f)
 {
     struct buf names = {0};
@@ -92,7 +92,7 @@ static int read_text(struct reader *r, const struct wire_field *f, void *p, cons
 static int read_struct(struct reader *r, const struct wire_struct *type, void *ret,
                        const json_t *object);
 
-/* "majority", or a number of peers. */
+/* Accepts a name such as "majority", a number of hosts, or an object. */
 static int read_ack(struct reader *r, const struct wire_field *f, struct ack *ret,
                     const json_t *value)
 {
@@ -139,7 +139,8 @@ static int read_one(struct reader *r, const struct wire_field *f, void *p, const
 
 /* ---- lists ---- */
 
-/* As they are shown (formats/view/column.h): two fields, the first of them a text. */
+/* Whether the list is written as a JSON object, as in responses (formats/view/column.h): its items have two fields,
+ * the first a string. */
 static bool is_pair(const struct wire_field *f)
 {
     return f->list && f->type == WIRE_T_STRUCT && f->sub->fields_n == 2 &&

@@ -19,7 +19,7 @@
 
 /* ---- counters of `kith info` ---- */
 
-/* Those that docs/reference/metrics.md marks as *now*, and the largest of something: they go up and down. */
+/* Values that can decrease: maxima, and those that docs/reference/metrics.md marks as *now*. */
 static const char *const gauges[] = {
     "https.certificates",
     "https.failing",
@@ -60,11 +60,11 @@ static const char *const also_counters[] = {"keys.voters", "keys.voters_there"};
 static const char *const lane_gauges[] = {"connections", "queued", "queued_bytes"};
 
 struct metric {
-    struct bytes family, lane; /* lane: empty, or its name */
-    struct bytes name;         /* as `kith info` has it */
+    struct bytes family, lane; /* `lane` may be empty */
+    struct bytes name;         /* the name in `kith info` */
     bool gauge, micros;
     int64_t value;
-    uint32_t number; /* the order among equals stays */
+    uint32_t number; /* original position, for a stable sort */
 };
 
 static bool is_among(struct bytes name, const char *const *list, size_t n)
@@ -76,7 +76,7 @@ static bool is_among(struct bytes name, const char *const *list, size_t n)
     return false;
 }
 
-/* "lane.member.queued": the lane, and what is counted of it. */
+/* Splits "lane.member.queued" into "member" and "queued". */
 static bool split_lane(struct bytes name, struct bytes *ret_lane, struct bytes *ret_what)
 {
     struct bytes prefix = bytes_str(LANE);
@@ -93,7 +93,7 @@ static bool split_lane(struct bytes name, struct bytes *ret_lane, struct bytes *
     return true;
 }
 
-/* What a name of Prometheus' may not have becomes "_". */
+/* Replaces characters that are invalid in a Prometheus name with "_". */
 static void add_name(struct buf *out, struct bytes name)
 {
     for (size_t i = 0; i < name.len; i++) {
@@ -282,7 +282,6 @@ static void write_peer(struct buf *out, const struct info *info)
     write_seconds(out, (int64_t)info->uptime_ms * 1000);
 }
 
-/* Of statm: all of its memory, and what of that is resident. */
 static bool read_memory(uint64_t *ret_virtual, uint64_t *ret_resident)
 {
     uint64_t page = (uint64_t)sysconf(_SC_PAGESIZE);
@@ -311,7 +310,7 @@ static uint64_t open_descriptors(void)
     while (readdir(dir))
         n++;
     closedir(dir);
-    return n > 3 ? n - 3 : 0; /* but for ".", ".." and the folder itself */
+    return n > 3 ? n - 3 : 0; /* exclude ".", ".." and the descriptor of `dir` */
 }
 
 static int64_t micros(struct timeval t)
@@ -340,9 +339,9 @@ static void write_process(struct buf *out)
     write_seconds(out, micros(used.ru_utime) + micros(used.ru_stime));
 }
 
-/* ---- the answer ---- */
+/* ---- the response ---- */
 
-struct scrape { /* the peer's answers so far, in x->mem */
+struct scrape { /* the peer's responses so far, in x->mem */
     struct info info;
     struct metrics_report report;
     bool host_only;

@@ -17,7 +17,7 @@ static const struct {
     [SAMPLE] = {"histogram", "Samples"},
 };
 
-struct line { /* of a value: NAME{LABELS} VALUE */
+struct line { /* a sample line: NAME{LABELS} VALUE */
     struct bytes name, labels, value;
 };
 
@@ -31,7 +31,7 @@ static struct bytes next_line(struct bytes *rest)
     return line;
 }
 
-/* Where this byte stands first, or the length. */
+/* Returns text.len if the byte does not occur. */
 static size_t find(struct bytes text, char c)
 {
     const uint8_t *at = text.len ? memchr(text.data, c, text.len) : NULL;
@@ -47,7 +47,7 @@ static struct line read_line(struct bytes text)
         space--;
     struct line l = {.value = bytes_of(text.data + space, text.len - space)};
 
-    if (name < text.len) /* "}" and a space stand behind the labels */
+    if (name < text.len) /* "} " follows the labels */
         l.labels = bytes_of(text.data + name + 1, space - name - 3);
     else
         name = space - 1;
@@ -55,7 +55,7 @@ static struct line read_line(struct bytes text)
     return l;
 }
 
-/* a="b",c="d": the values are escaped as in JSON. */
+/* Converts a="b",c="d". The values are already escaped as JSON requires. */
 static void write_labels(struct buf *out, struct bytes labels)
 {
     json_name(out, "Labels");
@@ -95,7 +95,7 @@ static bool ends_with(struct bytes *name, const char *end)
     return true;
 }
 
-/* A histogram's sum stands before its count; its buckets are left out. */
+/* Relies on a histogram's _sum preceding its _count. Buckets are omitted. */
 static void write_sample(struct buf *out, struct line l, struct bytes *sum)
 {
     if (ends_with(&l.name, "_sum"))

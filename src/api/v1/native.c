@@ -7,14 +7,14 @@
 
 #include <stdlib.h>
 
-/* What was written is a whole list: the rest is left out again, where some of it is asked for. */
+/* If the request has filter or pagination parameters, parses the list in the response body and applies them. */
 static void pick(struct exchange *x, const struct native_key *key)
 {
     const struct buf *body = &x->answer.body;
 
     if (!native_picks(x))
         return;
-    x->answer.fleeting = true; /* a page's header is not kept */
+    x->answer.fleeting = true; /* the response cache would lose the cursor header */
     native_answer_list(
         x, json_loadb((const char *)body->data, body->len, JSON_DECODE_ANY, /* error= */ NULL),
         key);
@@ -52,7 +52,7 @@ static json_t *texts(const struct bytes *list, uint32_t n)
     return array;
 }
 
-/* What lookups know of it, beside what the peer says of it as a service of Kith's, if it is one. */
+/* Adds the endpoint counts, tags and index from the lookup file to a service's JSON object. */
 static void add_endpoints(json_t *service, const struct dir_service *s)
 {
     uint32_t bad = failing(s);
@@ -63,7 +63,7 @@ static void add_endpoints(json_t *service, const struct dir_service *s)
     json_object_set_new(service, "index", json_integer((json_int_t)s->index));
 }
 
-/* Endpoints stand together by their instances, which may have several ports. */
+/* Counts registrations, not ports. The endpoints of one registration are adjacent. */
 static uint32_t registered(const struct dir_service *s)
 {
     const struct lookup_endpoint *e = s->says.endpoints;
@@ -75,14 +75,14 @@ static uint32_t registered(const struct dir_service *s)
     return count;
 }
 
-/* Of one that Kith runs nothing of. */
+/* Builds the entry of a service that only has external registrations. */
 static json_t *only_registered(struct bytes name, json_int_t count)
 {
     return json_pack("{s:o, s:I}", "name", json_stringn((const char *)name.data, name.len),
                      "registered", count);
 }
 
-/* Of another cluster, see GET /bridges. */
+/* Whether the service belongs to another cluster; see GET /bridges. */
 static bool is_abroad(const struct dir_service *s)
 {
     uint32_t i = 0;
@@ -92,7 +92,7 @@ static bool is_abroad(const struct dir_service *s)
     return i < s->says.meta_n;
 }
 
-/* Those that Kith runs, and those that are only registered here. */
+/* Merges the services that Kith runs with the externally registered ones. */
 static void all_services(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
     struct directory *d = &x->hub->directory;
@@ -208,7 +208,7 @@ static int compare_near(const void *a, const void *b)
 
     if (x->distance_us != y->distance_us)
         return x->distance_us < y->distance_us ? -1 : 1;
-    return x < y ? -1 : x > y; /* as they stood before */
+    return x < y ? -1 : x > y; /* keep the sort stable */
 }
 
 void native_endpoints(struct exchange *x)
@@ -223,7 +223,8 @@ void native_endpoints(struct exchange *x)
 
     if (!s) {
         answer_error(x, 404, "not_found", "there is no service " BYTES_FMT, BYTES_ARG(name));
-        x->answer.about = directory_resource(d, name); /* it can be waited for */
+        /* Clients can block until the service exists. */
+        x->answer.about = directory_resource(d, name);
         return;
     }
     const struct lookup_endpoint **list =

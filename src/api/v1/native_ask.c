@@ -10,7 +10,7 @@
 
 #include <string.h>
 
-/* ---- what is asked for ---- */
+/* ---- requests ---- */
 
 json_t *native_body(struct exchange *x)
 {
@@ -26,7 +26,7 @@ json_t *native_body(struct exchange *x)
     return json;
 }
 
-/* Of how, and not of what. */
+/* These parameters control the HTTP exchange, and are not message fields. */
 static bool is_about_request(struct bytes name)
 {
     return bytes_equal_str(name, "token") || bytes_equal_str(name, "timeout") ||
@@ -74,7 +74,7 @@ bool native_read(struct exchange *x, const struct wire_struct *type, void *messa
     json_t *query = native_query(x);
     bool good;
 
-    json_object_update(body, query); /* what both say is the query's */
+    json_object_update(body, query); /* the query overrides the body */
     good = native_read_object(x, type, message, body);
     json_decref(query);
     json_decref(body);
@@ -105,7 +105,7 @@ void native_ask(struct exchange *x, enum wire_kind kind, const void *message,
     exchange_ask(x, kind, question, answered);
 }
 
-/* ---- what is answered ---- */
+/* ---- responses ---- */
 
 static json_t *items_of(const struct reply_fields *fields, const struct wire_struct *type,
                         const void *answer)
@@ -125,7 +125,7 @@ json_t *native_items(struct exchange *x, enum wire_kind kind, struct bytes paylo
 {
     const struct reply_fields *fields = reply_fields_of(kind);
     const struct wire_kind_info *info = frame_kind(kind);
-    struct arena mem = {0}; /* of its own: the peer may be asked again and again */
+    struct arena mem = {0}; /* not x->mem, which would grow with each repeated poll */
     struct wire_error err;
     json_t *items = NULL;
     void *answer = fields && info ? arena_alloc(&mem, info->type->size) : NULL;

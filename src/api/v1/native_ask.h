@@ -15,40 +15,41 @@
 #define NATIVE_TIMEOUT_MAX_US (2 * KITH_MIN)
 #define NATIVE_INLINE_BYTES   (16u << 10)
 
-/* Fills in the message from body and query, over what is set already. False: it cannot be read, and the answer says why
- * (400). */
+/* Sets the message's fields from the body and the query, and keeps the others. Returns false after responding with
+ * 400. */
 bool native_read(struct exchange *x, const struct wire_struct *type, void *message);
-/* A query parameter; *ret stays if it is absent. False: it is wrong, and the answer says so (400). */
+/* Reads a numeric query parameter, and leaves *ret unchanged if it is absent. Returns false after responding with
+ * 400. */
 bool native_number(struct exchange *x, const char *name, uint64_t max, uint64_t *ret);
-/* The body as JSON, an empty object when there is none (NULL: it is no JSON, as above), and the query's parameters as
- * an object. For the caller to give back. */
+/* Return the body and the query parameters as JSON, which the caller releases. An empty body yields an empty object.
+ * For invalid JSON, native_body() responds with 400 and returns NULL. */
 json_t *native_body(struct exchange *x);
 json_t *native_query(const struct exchange *x);
-/* As native_read(), of one object. */
+/* Like native_read(), but reads only `object`. */
 bool native_read_object(struct exchange *x, const struct wire_struct *type, void *message,
                         const json_t *object);
 
-/* Parses the body as a YAML or JSON file into the `size` bytes at `ret`. False: the handler returns. Then either the
- * errors are the response, or the body exceeds NATIVE_INLINE_BYTES: a worker (api/http/worker.h) parses it, and the
- * handler is called again. */
+/* Parses the body as a YAML or JSON file into the `size` bytes at `ret`. If this returns false, the handler must
+ * return. Either an error response is set, or the body exceeds NATIVE_INLINE_BYTES: a worker (api/http/worker.h)
+ * then parses it, and the handler is called again. */
 bool native_file(struct exchange *x, spec_reader *reader, void *ret, size_t size);
 
-/* Asks the peer; 400 when the message breaks the bounds of its table. */
+/* Sends the message to the peer. Responds with 400 if it violates the bounds in proto/. */
 void native_ask(struct exchange *x, enum wire_kind kind, const void *message,
                 exchange_answered *answered);
 
-/* The peer's answer as an array of items, or the answer itself as the only one. The caller's to give back; NULL: it
- * cannot be read, which has been answered (500). */
+/* Converts the peer's response to a JSON array, which the caller releases. A response that is not a list becomes the
+ * only item. Returns NULL after responding with 500. */
 json_t *native_items(struct exchange *x, enum wire_kind kind, struct bytes payload);
 
-/* Answers with the value, which is given back. */
+/* Responds with `value`, and releases it. */
 void native_answer(struct exchange *x, unsigned status, json_t *value);
 
-/* Answers with as much of these items as is asked for (pick.h); they are given back. */
+/* Filters and paginates `items` (list_filter.h), responds with the result, and releases them. */
 void native_answer_list(struct exchange *x, json_t *items, const struct native_key *key);
 
-/* What an answer becomes: a list; one object, the first of it, 404 if there is none; the same with 202, of a command
- * that goes on from here. */
+/* Callbacks for native_request(). native_list() responds with a list. native_one() responds with the first item, or
+ * 404. native_accepted() does the same with status 202, for commands that complete later. */
 void native_list(struct exchange *x, enum wire_kind kind, struct bytes payload);
 void native_one(struct exchange *x, enum wire_kind kind, struct bytes payload);
 void native_accepted(struct exchange *x, enum wire_kind kind, struct bytes payload);

@@ -12,12 +12,12 @@ static struct bytes text_of(const json_t *value)
 
 /* ---- labels ---- */
 
-struct label { /* that is wanted */
+struct label { /* a label selector */
     struct bytes key, value;
-    bool any; /* value */
+    bool any; /* any value matches */
 };
 
-/* Of an object, by key; of a list of tags, those that are the key. */
+/* `labels` is an object or an array of tags. A tag matches only a selector without a value. */
 static bool json_has(const json_t *labels, const struct label *want)
 {
     const json_t *value = json_object_getn(labels, (const char *)want->key.data, want->key.len);
@@ -71,7 +71,7 @@ static bool has_label(struct exchange *x, const json_t *item, const struct label
 {
     struct directory *d = &x->hub->directory;
 
-    /* What a service is called where it is an item, and where something is a part of it. */
+    /* A service item has its name in `name`. Other items refer to their service in `service`. */
     const json_t *service = json_object_get(item, "service");
     const json_t *name = json_object_get(item, "endpoints") ? json_object_get(item, "name") : NULL;
 
@@ -131,7 +131,7 @@ static bool has_state(const struct exchange *x, const json_t *item)
 /* ---- pages ---- */
 
 struct entry {
-    struct bytes key; /* in the exchange's mem */
+    struct bytes key; /* borrowed from the item or the scratch arena */
     json_t *item;     /* borrowed */
 };
 
@@ -154,7 +154,7 @@ static struct bytes key_of(const json_t *item, const struct native_key *key, str
         arena_printf(mem, BYTES_FMT "/" BYTES_FMT, BYTES_ARG(first), BYTES_ARG(second)));
 }
 
-/* So that it can be put into a query as it stands in the header. */
+/* Percent-encodes a cursor, so that clients can copy it from the header into a query. */
 static const char *escaped(struct bytes text, struct arena *mem)
 {
     static const char plain[] =
@@ -193,7 +193,7 @@ static void sort(struct entry *entries, const json_t *items, const struct native
         qsort(entries, n, sizeof(*entries), compare_entries);
 }
 
-/* In the order of their keys, what comes behind the cursor, up to the limit. */
+/* Returns up to `limit` items after the cursor, in key order. */
 static json_t *page(struct exchange *x, const json_t *items, const struct native_key *key,
                     size_t limit)
 {
@@ -216,7 +216,7 @@ static json_t *page(struct exchange *x, const json_t *items, const struct native
         }
         json_array_append(out, e->item);
         if (json_array_size(out) == limit)
-            cursor.key = e->key; /* of the next page, if there is one */
+            cursor.key = e->key; /* the cursor for the next page, if any */
     }
     arena_deinit(&mem);
     return out;
@@ -241,7 +241,7 @@ static json_t *only_fields(const json_t *item, struct bytes names)
     return out;
 }
 
-/* ---- all of it ---- */
+/* ---- entry points ---- */
 
 bool native_picks(const struct exchange *x)
 {

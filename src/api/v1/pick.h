@@ -18,17 +18,16 @@
 
 #define NATIVE_LIMIT_MAX 10000u
 
-struct native_key { /* what a list is ordered by; texts, or numbers of one length */
-    const char *first,
-        *second; /* members of each item; second: NULL, or where first is not unique */
-    bool newest; /* the highest first */
+struct native_key {             /* compared as strings, so numbers must have equal length */
+    const char *first, *second; /* Names of JSON members. `second` breaks ties, and may be NULL. */
+    bool newest;
 };
 
-/* What is left of the items, which are given back. NULL: a parameter is wrong, and the answer says so. Without a key
- * they stay in their order, and there is a first page only. */
+/* Releases `items`, and returns the filtered page; NULL after responding with 400. If `key` is NULL, the order is
+ * kept and only the first page is available. */
 json_t *native_pick(struct exchange *x, json_t *items, const struct native_key *key);
 
-/* Whether it would leave anything out. */
+/* Whether the request has any filter or pagination parameter. */
 bool native_picks(const struct exchange *x);
 
 #endif

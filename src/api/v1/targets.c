@@ -1,10 +1,10 @@
-/* GET /api/v1/prometheus: what Prometheus' http_sd_configs wants to hear. */
+/* GET /api/v1/prometheus: scrape targets for Prometheus' http_sd_configs. */
 #include "api/v1/native.h"
 #include "lib/base/json_writer.h"
 
 #include <string.h>
 
-/* A name of a label may not have other characters. */
+/* Replaces the characters that label names do not allow. */
 static const char *label_name(struct bytes key, struct arena *mem)
 {
     char *name = arena_printf(mem, "__meta_kith_meta_" BYTES_FMT, BYTES_ARG(key));
@@ -16,7 +16,7 @@ static const char *label_name(struct bytes key, struct arena *mem)
     return name;
 }
 
-/* ",v1,blue,": so that ".*,v1,.*" finds one of them, as with other discoveries of Prometheus. */
+/* Produces ",v1,blue,", so that ".*,v1,.*" matches one tag, as in Prometheus' other discovery mechanisms. */
 static struct bytes joined(const struct bytes *texts, uint32_t n, struct arena *mem)
 {
     struct buf out = {0};

@@ -1,4 +1,4 @@
-/* Named volumes. */
+/* API routes for named volumes and their snapshots. */
 #include "api/v1/native.h"
 #include "api/v1/native_ask.h"
 #include "core/wire/gen/snapshot.h"

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define FORWARD_TIMEOUT_MS 12000 /* the connected host reports a silent host earlier */
+#define FORWARD_TIMEOUT_MS 12000 /* longer than the connected host waits for another host */
 
 /* ---- hosts ---- */
 
@@ -71,7 +71,7 @@ int audit_logs_list_hosts(struct audit_hosts *ret, struct connection *conn, cons
 
 /* ---- lines ---- */
 
-/* NULL: the reason was appended to *why. */
+/* Returns NULL after appending the reason to *why. */
 static const void *request_forwarded(struct connection *conn, enum wire_kind kind,
                                      const void *query, enum wire_kind expected, struct buf *why)
 {

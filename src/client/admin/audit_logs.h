@@ -13,12 +13,12 @@ struct audit_host {
     struct ulid id;
     char name[MEMBER_INFO_NAME_MAX + 1];
     bool alive;
-    bool chosen; /* its log is wanted */
+    bool chosen; /* selected for reading */
 };
 
 struct audit_hosts {
-    struct audit_host *
-        items; /* all members, ordered by id; the caller frees it with mem_free(), also after an error */
+    /* All members, ordered by id. The caller frees the array with mem_free(), even after an error. */
+    struct audit_host *items;
     uint32_t count;
     bool on; /* the audit log is enabled */
 };
@@ -34,13 +34,14 @@ typedef int audit_consumer(void *arg, struct bytes lines);
 int audit_logs_read_host(struct connection *conn, const struct audit_host *host,
                          struct get_audit query, audit_consumer *consume, void *arg,
                          struct buf *why);
-/* The same for all chosen hosts. One that fails is reported and counted in *ret_missing, but does not fail the call. */
+/* Reads the logs of all chosen hosts. A host that fails is reported and counted in *ret_missing, but does not fail
+ * the call. */
 int audit_logs_read_all(struct connection *conn, const struct audit_hosts *hosts,
                         struct get_audit query, audit_consumer *consume, void *arg,
                         uint32_t *ret_missing);
 
-/* Appends the distinct heads of the log of hosts->items[of] that this host and the next AUDIT_WITNESSES live hosts
- * hold. Returns how many of them have not responded. */
+/* Appends the distinct signed heads of the log of hosts->items[index], as stored by that host and by the next
+ * AUDIT_WITNESSES live hosts. Returns how many of them did not respond. */
 uint32_t audit_logs_read_heads(struct buf *out, struct connection *conn,
                                const struct audit_hosts *hosts, uint32_t of);
 

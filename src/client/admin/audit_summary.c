@@ -89,8 +89,8 @@ static int compare_sums(const struct sum *a, const struct sum *b)
 {
     int order = bytes_compare(a->item.cluster, b->item.cluster);
 
-    order =
-        order ? order : bytes_compare(b->item.result, a->item.result); /* "left" before "held" */
+    /* Reversed, so that the result "left" sorts before "held". */
+    order = order ? order : bytes_compare(b->item.result, a->item.result);
     order = order ? order : bytes_compare(a->item.object, b->item.object);
     order = order ? order : bytes_compare(a->item.rule, b->item.rule);
     return order ? order : bytes_compare(a->item.place, b->item.place);

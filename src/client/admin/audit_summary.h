@@ -21,20 +21,20 @@ void audit_newest_deinit(struct audit_newest *n);
 
 /* Counts the places where a host's line numbers are not consecutive, and reports the first on stderr. */
 struct audit_gaps {
-    struct ulid node; /* of the previous line */
-    uint64_t number;  /* likewise */
+    struct ulid node; /* host of the previous line */
+    uint64_t number;  /* number of the previous line */
     uint32_t count;
 };
 
 int audit_gaps_add(void *gaps, struct bytes lines);
 
-/* Adds up the lines about transfers between clusters, by cluster, result, object, rule and place. */
+/* Adds up the lines about transfers between clusters, grouped by cluster, result, object, rule and location. */
 struct audit_transfers;
 
 struct audit_transfers *audit_transfers_new(void);
 void audit_transfers_free(struct audit_transfers *t);
 int audit_transfers_add(void *transfers, struct bytes lines);
-/* The totals in that order. They are freed with `t`. */
+/* Returns the totals, sorted by the grouping fields. They are freed with `t`. */
 struct residency_report audit_transfers_report(struct audit_transfers *t);
 
 #endif

@@ -20,7 +20,7 @@ static int consume_lines(void *v, struct bytes lines)
     return KITH_DONE;
 }
 
-/* Heads first: the lines that are read afterwards include all that they cover. */
+/* Reads the heads first, so that the log read afterwards includes every line that they cover. */
 static void verify_host(struct audit_verifier *v, struct connection *conn,
                         const struct audit_hosts *hosts, uint32_t at)
 {

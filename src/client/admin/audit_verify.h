@@ -7,7 +7,8 @@
 #include "client/connection/connection.h"
 #include "core/audit/audit_verifier.h"
 
-/* The log of each host, against the heads that other hosts hold. `only` is the name or id of one host, or NULL. */
+/* Verifies each host's log against the signed heads that other hosts hold. `only` is the name or id of one host, or
+ * NULL. */
 int audit_verify_cluster(struct audit_verifier *v, struct connection *conn, const char *only);
 
 /* `path` is a data directory, the log's directory in it, or the output of `kith audit export`; "-" is stdin.

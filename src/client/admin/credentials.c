@@ -10,7 +10,8 @@
 
 #define DAY_MS INT64_C(86400000)
 #define OWN_TOKEN_MS                                                                               \
-    (10 * 365 * DAY_MS) /* the operator's key is stored next to the keys that could renew it */
+    (10 * 365 *                                                                                    \
+     DAY_MS) /* Long-lived, because the operator's key is stored next to the keys that could renew it anyway. */
 #define NAME_MAX_BYTES 64
 
 static struct key32 random_key(void)
@@ -182,7 +183,7 @@ static int write_own_key(struct connection *conn, const struct cluster_keys *key
     return status;
 }
 
-/* It is checked before anything is written, so that the directory never has the files of two clusters. */
+/* Runs before anything is written, so that the directory never mixes the files of two clusters. */
 static int check_no_key_exists(struct connection *conn, struct key_options options)
 {
     struct buf path = {0};

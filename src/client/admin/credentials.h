@@ -10,8 +10,8 @@
 #include "core/pki/token.h"
 
 struct key_options {
-    const char *name; /* of the key's owner, at most 64 bytes; NULL: $USER */
-    bool replace;     /* existing files */
+    const char *name; /* the key's owner, at most 64 bytes; defaults to $USER */
+    bool replace;     /* overwrite existing files */
 };
 
 /* Creates cluster.keys, and an operator.key for that cluster. */
@@ -25,7 +25,7 @@ int credentials_create_key(struct connection *conn, const char *token_path,
  * except for the `ring_secret` of a founder. */
 void credentials_issue_token(struct buf *out, const struct cluster_keys *keys,
                              struct token_request request);
-/* The same for any number of hosts, valid for a day. A founder's token creates the cluster. */
+/* Issues a token for any number of hosts, valid for a day. A founder's token creates the cluster. */
 void credentials_issue_host_token(struct buf *out, const struct cluster_keys *keys,
                                   const struct bytes *seeds, uint32_t seeds_n, bool founder);
 
@@ -33,7 +33,7 @@ void credentials_issue_host_token(struct buf *out, const struct cluster_keys *ke
 void credentials_print_cluster(struct buf *out, const struct cluster_keys *keys);
 void credentials_print_key(struct buf *out, const struct identity *who, enum principal_kind kind);
 
-/* Reads a file with a token or keys; "-" is stdin. One that is too long yields no text, which its parser rejects. */
+/* Reads a token or key file; "-" is stdin. An oversized file yields no text, which the parser then rejects. */
 int credentials_read_file(struct buf *ret, const char *path, size_t max);
 
 #endif

@@ -22,7 +22,7 @@ static int change_service(struct drill_runner *d, struct bytes service, enum com
 
 /* ---- removal ---- */
 
-/* This drill's, and those that killed ones have left. */
+/* Removes this drill's scratch service, and those left by killed drills of the same service. */
 static int remove_services(struct drill_runner *d)
 {
     int status;
@@ -130,7 +130,7 @@ static int is_restored(struct drill_runner *d)
     return KITH_DONE;
 }
 
-/* `failure`: the message after a timeout; NULL: there is no limit. */
+/* `failure` is the message for a timeout. If it is NULL, there is no timeout. */
 static int await_condition(struct drill_runner *d, int (*condition)(struct drill_runner *),
                            const char *failure)
 {
@@ -152,8 +152,8 @@ static int await_condition(struct drill_runner *d, int (*condition)(struct drill
 
 /* ---- the drill ---- */
 
-/* Storage exists only once an instance has started. That one is stopped, so that its health cannot be mistaken for
- * that of the restored data. */
+/* Storage exists only once an instance has started. That first instance is stopped, so that its health is not
+ * attributed to the restored data. */
 static int restore_and_start(struct drill_runner *d)
 {
     struct apply request = {.id = ask_fresh_id(), .specs = &d->scratch, .specs_n = 1};
@@ -177,7 +177,7 @@ static int restore_and_start(struct drill_runner *d)
                : await_condition(d, is_healthy, "it has not become healthy on the restored data");
 }
 
-/* The scratch volumes cannot be created without it. */
+/* Creating the scratch volumes needs a majority of the voters. */
 static int require_majority(struct drill_runner *d)
 {
     int status;

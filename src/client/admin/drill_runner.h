@@ -15,19 +15,19 @@
 struct drill_runner {
     /* The caller sets these, zeroes the rest, and deinits `mem` at the end. */
     struct connection *conn;
-    struct restore_backup
-        restore; /* the request to test; its strings are not in conn->mem, which is reset */
-    const volatile sig_atomic_t *interrupted; /* not 0 ends the waiting */
+    /* The request to test. Its strings must not be in conn->mem, which is reset. */
+    struct restore_backup restore;
+    const volatile sig_atomic_t *interrupted; /* a nonzero value aborts any wait */
 
     struct service_spec scratch;
     struct bytes origin;    /* the service that is tested */
-    kith_time requested_us; /* of the restore */
-    const char *restored;   /* which snapshot */
+    kith_time requested_us; /* when the restore was requested */
+    const char *restored;   /* describes the restored snapshot */
     const char *waits;      /* what the scratch service waits for, in conn->mem */
     struct arena mem;
 };
 
-/* Checks that the service can be tested, and removes what earlier drills have left. It creates nothing. */
+/* Checks that the service can be tested, and removes the leftovers of earlier drills. Creates nothing. */
 int drill_runner_prepare(struct drill_runner *d);
 /* On success, *ret_summary is a sentence in d->mem. */
 int drill_runner_run(struct drill_runner *d, const char **ret_summary);

@@ -5,8 +5,8 @@
 
 #include <string.h>
 
-#define HOSTS_MAX     64 /* whose responses are merged */
-#define SMALL_CLUSTER 16 /* up to so many hosts, all are searched for instances that have moved */
+#define HOSTS_MAX     64 /* responses that are merged */
+#define SMALL_CLUSTER 16 /* up to this size, all hosts are searched for moved instances */
 
 struct search {
     struct connection *conn;
@@ -103,7 +103,7 @@ static void search_other_hosts(struct search *s, const struct instances *list, c
     }
 }
 
-/* NULL: there is no such service. */
+/* Returns NULL if there is no such service, or the request fails. */
 static const struct instances *list_instances(struct connection *conn, const char *service)
 {
     return connection_query(conn, WIRE_GET_INSTANCES,
@@ -111,7 +111,7 @@ static const struct instances *list_instances(struct connection *conn, const cha
                             connection_timeout_ms(conn, ASK_TIMEOUT_MS));
 }
 
-/* A metric of the service as a whole, or else one of its slots. */
+/* Tries a service-level metric first, then the per-slot series. */
 static void search_service(struct search *s, const struct instances *list)
 {
     struct arena *mem = s->conn->mem;

@@ -4,15 +4,15 @@
 #include "client/connection/connection.h"
 #include "core/wire/gen/history.h"
 
-/* One attempt at one host, which prints nothing. `host` NULL: the connected one. NULL: it has sent no history. */
+/* Makes one attempt, and prints nothing. A NULL `host` means the connected host. Returns NULL on failure. */
 const struct history_values *history_query_host(struct connection *conn, struct get_history query,
                                                 const struct ulid *host, int timeout_ms);
 
 /* A metric as a user names it. */
 struct history_selector {
-    const char *
-        subject; /* a service or a host, or "stream" or "queue"; without `metric`, the name of a series */
-    const char *slot;   /* of the service, or the name of the stream or queue; NULL: all */
+    /* A service, a host, "stream" or "queue". Without `metric`, the full name of a series. */
+    const char *subject;
+    const char *slot;   /* a slot, or the name of a stream or queue; NULL for all */
     const char *metric; /* may be NULL */
 };
 

@@ -20,7 +20,7 @@
 #define TOKEN_FILE "/etc/kith/token"
 #define LOG_FILE   "/var/log/kithd.log"
 #define SYSTEMD    "/run/systemd/system" /* sd_booted(3) */
-/* The package creates it, so that services do not share `nobody` with other programs. */
+/* The package creates this user, so that services do not share `nobody` with other programs. */
 #define SERVICE_USER "kith"
 
 #define TOKEN_BEGIN "-----BEGIN KITH TOKEN-----\n"
@@ -132,7 +132,7 @@ static int run_program(const char *const *argv)
     return WIFEXITED(status) ? WEXITSTATUS(status) : SPAWN_ABSENT;
 }
 
-/* Next to this program, in the sbin next to its directory, or in $PATH. */
+/* Searches this program's directory, then ../sbin, and falls back to $PATH. */
 static const char *find_kithd(struct arena *mem)
 {
     char self[4096];
@@ -153,7 +153,7 @@ static const char *find_kithd(struct arena *mem)
     return "kithd";
 }
 
-/* It forks twice, so that the daemon is not a child of this process. */
+/* Forks twice, so that the daemon is not a child of this process. */
 static void start_detached(const char *program)
 {
     pid_t pid = spawn_fork(/* death_signal= */ 0);
@@ -179,7 +179,7 @@ static void start_detached(const char *program)
         (void)spawn_wait(pid);
 }
 
-/* Waits until so many members are alive. Returns the daemon's latest response, or NULL. */
+/* Waits until `members` hosts are alive, for at most READY_US. Returns the daemon's latest response, or NULL. */
 static const struct info *wait_for_daemon(const struct host_setup *s, uint32_t members)
 {
     const struct get_info request = {0};
@@ -229,7 +229,7 @@ static int start_daemon(const struct host_setup *s, bool joins)
     return KITH_DONE;
 }
 
-/* ---- the first host, and the next ones ---- */
+/* ---- creating and joining a cluster ---- */
 
 static void wipe_secret(struct buf *secret)
 {
@@ -267,8 +267,8 @@ static int write_own_token(const struct host_setup *s, const struct cluster_keys
     return status;
 }
 
-/* The founder's token does not stay: with it, a host that lost its data would start a second cluster with the same
- * id. */
+/* The founder's token is replaced after the first start. With it, a host that lost its data would create a second
+ * cluster with the same id. */
 static int found_cluster(const struct host_setup *s, const struct cluster_keys *keys,
                          const char *addr)
 {
@@ -281,7 +281,7 @@ static int found_cluster(const struct host_setup *s, const struct cluster_keys *
     return status == KITH_DONE ? write_own_token(s, keys, addr, /* founder= */ false) : status;
 }
 
-/* NULL: the error has been reported. */
+/* Returns NULL after reporting an error. */
 static const char *choose_address(const struct host_setup *s)
 {
     char *all;
@@ -313,7 +313,7 @@ static bool daemon_responds(const struct host_setup *s)
     return a.result == KITH_CLIENT_OK;
 }
 
-/* A host that has joined cannot invite others, but its daemon may need to be started. */
+/* A host without the cluster keys cannot invite others, but its daemon may need to be started. */
 static int resume_member(const struct host_setup *s, const char *keys)
 {
     if (daemon_responds(s))

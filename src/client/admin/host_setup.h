@@ -15,18 +15,18 @@
 
 struct host_setup {
     struct connection *conn; /* to the local daemon */
-    const char *bind;        /* the host's address; NULL: it is detected */
-    const char *name;        /* of the host; NULL: its hostname */
+    const char *bind;        /* the host's address; detected if NULL */
+    const char *name;        /* the host's name; its hostname if NULL */
     struct buf *out;         /* receives the result, for stdout */
 };
 
 bool host_setup_is_done(void);
 
-/* Creates a cluster, and prints the command for further hosts. Repeated, it only starts the daemon if that is down, and
- * prints a new command. */
+/* Creates a cluster, and prints the join command for further hosts. If the host is already set up, only starts the
+ * daemon if necessary and prints a new command. */
 int host_setup_create(const struct host_setup *s);
 
-/* `word` is the token of that command, or the path of a token file. */
+/* `word` is the token from the join command, or the path of a token file. */
 int host_setup_join(const struct host_setup *s, const char *word);
 
 /* The host's part of `kith setup USER@HOST`, which chooses s->bind. The tokens are in text form. `founder_token` is
@@ -34,7 +34,8 @@ int host_setup_join(const struct host_setup *s, const char *word);
 int host_setup_join_remotely(const struct host_setup *s, const char *token,
                              const char *founder_token);
 
-/* A join token as one word for a command line, and back. False: `word` is neither that nor the path of a token file. */
+/* Convert a join token to and from a single command-line word. Reading also accepts the path of a token file, and
+ * returns false if `word` is neither. */
 void host_setup_print_token(struct buf *out, struct bytes encoded);
 bool host_setup_read_token(struct buf *ret, const char *word);
 

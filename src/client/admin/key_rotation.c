@@ -46,7 +46,7 @@ struct own_key {
     struct grant grant;
 };
 
-/* False: there is none that can be read. */
+/* Returns false if the key file is missing or invalid. */
 static bool read_own_key(struct own_key *ret, const struct connection *conn, struct arena *mem)
 {
     struct buf text = {0};
@@ -198,7 +198,7 @@ static int renew_own_key(const struct connection *conn, const struct cluster_key
     return status;
 }
 
-/* Why these keys cannot be rotated in that cluster, or NULL. */
+/* Returns why the keys cannot be rotated in this cluster, or NULL. */
 static const char *find_obstacle(const struct cluster_keys *keys, const struct rotation_info *peer)
 {
     struct key32 ring = rotation_at(rotations_of(keys), peer->number).ring_public;

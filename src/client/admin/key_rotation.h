@@ -12,7 +12,8 @@
 /* Also renews the operator's own key. *ret_notice is the path of the public file for other users, in conn->mem. */
 int key_rotation_run(struct connection *conn, const char **ret_notice);
 
-/* Updates the connection's key file from such a file, after checking its signatures. No host is contacted. */
+/* Updates the connection's key file from the public file of key_rotation_run(), after checking its signatures. No
+ * host is contacted. */
 int key_rotation_renew(struct connection *conn, const char *notice_path);
 
 #endif

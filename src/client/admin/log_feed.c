@@ -65,7 +65,8 @@ static const struct logs *request_page(struct connection *conn, struct log_feed 
     return answer;
 }
 
-/* An earlier release responds with bytes, and skips a gap silently. */
+/* Splits the raw bytes from an earlier release into records. Such a release skips expired output silently, so the
+ * gap record is added here. */
 static struct log_page page_of_bytes(const struct log_feed *f, const struct logs *answer,
                                      struct arena *mem)
 {

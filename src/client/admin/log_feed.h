@@ -10,27 +10,27 @@ struct log_feed {
     /* The caller sets these. Either `instance` or `request` names the instance. */
     struct get_logs request; /* `query` and `offset` are ignored */
     struct log_query query;
-    struct bytes host;    /* its name, for messages; may be empty */
+    struct bytes host;    /* the host's name, for messages; may be empty */
     struct ulid instance; /* the first response sets it */
-    bool quiet;           /* failed requests are not reported; otherwise the first of a series is */
+    bool quiet; /* report no failed requests; by default the first of a series is reported */
 
     const struct log_record *records; /* the current page */
     uint32_t count, at;               /* `at` is for the caller */
     uint64_t next;                    /* the offset after the page */
-    uint64_t end;                     /* of the output, at the first response */
+    uint64_t end;                     /* the log's end offset at the first response */
     bool more;                        /* further output can be fetched now */
     bool failed;                      /* the latest request has failed */
-    bool bad_query;                   /* it has failed because the query is invalid */
+    bool bad_query;                   /* the failure was an invalid query */
     bool untimed; /* its host runs an earlier release, which reports no times or streams */
     struct arena mem;
 };
 
 void log_feed_deinit(struct log_feed *f);
 
-/* Before the first page: start so many selected lines before the end. It resets conn->mem. */
+/* Positions the feed `lines` matching lines before the end. Call before the first fetch. Resets conn->mem. */
 void log_feed_rewind(struct connection *conn, struct log_feed *f, uint64_t lines);
 
-/* Replaces the page. False: it is empty, because the request has failed. It resets conn->mem. */
+/* Fetches the next page. On failure, empties the page and returns false. Resets conn->mem. */
 bool log_feed_fetch(struct connection *conn, struct log_feed *f);
 
 /* Prints the last lines of an instance on stderr, each after `label`, to explain a failure. It prints nothing if they

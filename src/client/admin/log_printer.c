@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define PAGES_BYTES    (32u << 20) /* of all instances together */
+#define PAGES_BYTES    (32u << 20) /* budget for the pages of all instances */
 #define PAGE_BYTES_MIN (4u << 10)
 #define SEARCH_AGAIN   (3 * KITH_SEC) /* for new instances, while following */
 #define NO_SOURCE      SIZE_MAX
@@ -18,7 +18,7 @@ struct printer {
     struct log_options options;
     struct log_output output;
     struct log_sources sources;
-    size_t open_source; /* whose line has no end yet */
+    size_t open_source; /* the source whose last printed line is unterminated */
     enum log_stream open_stream;
     int status;
 };
@@ -151,7 +151,7 @@ static void fetch_page(struct printer *p, struct log_source *s)
                   ulid_text(&s->feed.instance).s);
 }
 
-/* The next record of a source, up to where its output ended at first. NULL: there is none. */
+/* Returns a source's next record, or NULL. Fetches no page beyond the end that the log had at the first response. */
 static const struct log_record *peek_record(struct printer *p, struct log_source *s, bool fetches)
 {
     struct log_feed *f = &s->feed;
@@ -161,7 +161,7 @@ static const struct log_record *peek_record(struct printer *p, struct log_source
     return f->at < f->count && p->status == KITH_DONE ? &f->records[f->at] : NULL;
 }
 
-/* Prints the pages in order of time; with `fetches` also the following ones. */
+/* Prints the current pages in time order. With `fetch_more`, continues with the following pages. */
 static void merge_pages(struct printer *p, bool fetches)
 {
     for (;;) {

@@ -9,21 +9,20 @@
 struct log_options {
     const char *const *words; /* as in client/admin/log_sources.h */
     uint32_t words_n;
-    bool all;               /* include former instances, as a period or a pattern also does */
+    bool all;               /* include past instances; a period or a pattern implies this */
     int64_t since_ms;       /* 0: no limit */
     struct log_query query; /* only grep, stream and until_ms */
     bool has_lines;         /* start `lines` before the end of each instance's output */
     uint64_t lines;
-    bool has_tail; /* else `tail_bytes` before it */
+    bool has_tail; /* otherwise start `tail_bytes` before the end */
     uint32_t tail_bytes;
     bool follows, as_json, stamped;
 };
 
 struct log_output {
     struct buf *buf; /* for stdout */
-    int (*flush)(
-        void *
-            user); /* writes and empties it; an exit status other than KITH_DONE ends the printing */
+    /* Writes and empties `buf`. A status other than KITH_DONE stops the printing. */
+    int (*flush)(void *user);
     void *user;
 };
 

@@ -15,7 +15,7 @@ void log_sources_deinit(struct log_sources *s)
     arena_deinit(&s->mem);
 }
 
-/* NULL: it is refused, for whatever reason. */
+/* Returns NULL on any failure, without reporting it. */
 static const void *try_request(struct connection *conn, enum wire_kind kind, const void *request,
                                enum wire_kind expected)
 {
@@ -89,7 +89,7 @@ static void warn_of_unsearched(struct log_sources *s, const struct log_list *lis
     s->incomplete |= list->missing_hosts || list->omitted;
 }
 
-/* Returns what the hosts store; NULL: they could not be asked. */
+/* Adds the logs that the hosts store. Returns their list, or NULL if the request failed or is unsupported. */
 static const struct log_list *add_stored(struct connection *conn, struct log_sources *s,
                                          const char *word)
 {
@@ -115,7 +115,7 @@ static const struct log_list *add_stored(struct connection *conn, struct log_sou
     return list;
 }
 
-/* Reading it makes the host explain why nothing was found. */
+/* Adds a placeholder, whose fetch gets the host's explanation of why nothing matched. */
 static void add_unresolved(struct log_sources *s, const char *word)
 {
     struct log_source *one = add_source(s, (struct log_info){.service = bytes_str(word)});
@@ -151,7 +151,7 @@ static void find_of_service(struct connection *conn, struct log_sources *s, cons
         add_instances(s, all);
 }
 
-/* A slot, or an id or a prefix of one, which the cluster lists. */
+/* Resolves a slot, an id or an id prefix among the instances in the cluster state. */
 static bool add_listed(struct connection *conn, struct log_sources *s, const char *word)
 {
     const struct logs *probe =

@@ -1,17 +1,17 @@
 #ifndef KITH_ADMIN_LOG_SOURCES_H
 #define KITH_ADMIN_LOG_SOURCES_H
-/* Finds the instances that the arguments of `kith logs` name. Each word is a service, a slot, an id or a prefix of
- * one. */
+/* Finds the instances that the arguments of `kith logs` name. Each word is a service, a slot, an instance id or an
+ * id prefix. */
 #include "client/admin/log_feed.h"
 
 struct log_source {
     struct log_feed feed;
     struct log_info info; /* while the instance is unknown, only `service` is set, to the word */
-    struct bytes waits;   /* why it has not started; empty: it has */
-    bool former;          /* it has exited, and the cluster no longer lists it as current */
-    bool unresolved;      /* its word names nothing that could be found; reading it reports why */
-    bool combined;        /* the warning that its streams are stored as one has been printed */
-    bool cut;             /* its first record may begin within a line */
+    struct bytes waits;   /* why the instance is pending; otherwise empty */
+    bool former;          /* the cluster no longer lists the instance as current */
+    bool unresolved;      /* the word matched nothing; fetching reports why */
+    bool combined;        /* the warning about merged stdout and stderr was printed */
+    bool cut;             /* the first record may be a partial line */
 };
 
 struct log_sources {
@@ -20,7 +20,7 @@ struct log_sources {
     uint32_t words_n;
     bool with_former;
     int64_t since_ms,
-        until_ms; /* former instances outside of this period are omitted; 0: no limit */
+        until_ms; /* Exited instances outside this period are omitted. 0 means no limit. */
 
     struct log_source *items;
     size_t count;
@@ -32,10 +32,10 @@ struct log_sources {
 
 void log_sources_deinit(struct log_sources *s);
 
-/* A word with no current instance stands for its former ones. It warns of hosts that could not be searched. */
+/* A word without a current instance selects its exited ones. Warns of hosts that could not be searched. */
 void log_sources_find(struct connection *conn, struct log_sources *s);
 
-/* Appends the instances that have started since, also those that have exited again. */
+/* Appends the instances that have started since the last search, even if they have already exited. */
 void log_sources_update(struct connection *conn, struct log_sources *s);
 
 #endif

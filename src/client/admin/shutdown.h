@@ -1,9 +1,9 @@
 #ifndef KITH_ADMIN_SHUTDOWN_H
 #define KITH_ADMIN_SHUTDOWN_H
 /*
- * Waits for services and daemons to stop, and warns of the data that a departing host takes along. Progress and errors
- * go to stderr. Functions that return an int return an exit status. Deadlines are by clock_now_us(), and waiting resets
- * conn->mem.
+ * Waits for services and daemons to stop, and warns of data that becomes unavailable when a host leaves. Progress and
+ * errors go to stderr. Functions that return an int return an exit status. Deadlines use clock_now_us(), and waiting
+ * resets conn->mem.
  */
 #include "client/connection/connection.h"
 
@@ -20,7 +20,8 @@ int shutdown_list_daemons(struct shutdown_daemons *ret, struct connection *conn)
 int shutdown_await_services(struct connection *conn, kith_time deadline_us);
 /* Waits until the connected daemon has exited. */
 int shutdown_await_daemon(struct connection *conn, kith_time deadline_us);
-/* The same, and then until none of the others accepts connections. An unreachable one counts as stopped. */
+/* Waits until the connected daemon has exited and none of `daemons` accepts connections. An unreachable daemon
+ * counts as stopped. */
 int shutdown_await_daemons(struct connection *conn, const struct shutdown_daemons *daemons,
                            kith_time deadline_us);
 

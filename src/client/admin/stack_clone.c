@@ -91,7 +91,7 @@ static int plan(struct cloning *c, const struct service_spec *specs, uint32_t co
                              c->from);
 }
 
-/* One for each copy set. */
+/* Volumes of the same copy set share one snapshot. */
 static int take_snapshot(struct cloning *c, struct clone *clone)
 {
     const struct volume_snapshot_list *taken;

@@ -40,7 +40,7 @@ static const char *activity(const struct volume_info *v)
     return v->syncing ? "being synced" : volume_state_name(v->state);
 }
 
-/* Until the volume is ready, or has a note about a failure. It leaves conn->mem as it is. */
+/* Waits until the volume is ready or has a failure note. Preserves conn->mem. */
 static int await_ready(struct connection *conn, struct bytes name, struct buf *ret_note)
 {
     kith_time until_us = clock_now_us() + connection_timeout_ms(conn, INT_MAX) * KITH_MS;

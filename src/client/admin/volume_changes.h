@@ -8,12 +8,12 @@
 #include "core/wire/gen/snapshot.h"
 #include "core/wire/gen/volume.h"
 
-/* NULL with KITH_DONE: there is no such volume. */
+/* If there is no such volume, returns NULL with status KITH_DONE. */
 const struct volume_info *volume_find(struct connection *conn, struct bytes name, int *ret_status);
 
 /* A volume that cannot be filled is removed again, so that no service waits for it and the request can be repeated. */
 int volume_create(struct connection *conn, struct change_volume request);
-/* It does not wait. */
+/* Does not wait for the removal. */
 int volume_remove(struct connection *conn, struct bytes name);
 /* Copies the files of an uploaded blob into a volume. */
 int volume_sync(struct connection *conn, struct bytes name, struct bytes blob);

@@ -80,7 +80,7 @@ static enum kith_client_result open_any(struct connection *conn, int timeout_ms)
     /* No request has been sent yet, so it is safe to try another host. */
     while (r = connection_open_address(conn, addresses[i], timeout_ms, /* any_version= */ false),
            i + 1 < n && (r == KITH_CLIENT_UNREACHABLE || r == KITH_CLIENT_TIMEOUT)) {
-        if (!say_is_json()) /* else every line of stderr must be JSON */
+        if (!say_is_json()) /* in JSON mode, every line on stderr must be JSON */
             kith_tell("kith: %s; trying %s", kith_client_why(conn->client), addresses[i + 1]);
         connection_close(conn);
         i++;

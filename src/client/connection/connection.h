@@ -44,10 +44,10 @@ struct connection {
     int (*report_not_found)(void *user, const struct failed *refusal);
     void *user;
 
-    struct kith_client
-        *client;      /* NULL before the first request; after a failure it has the reason */
-    bool has_changed; /* a host has accepted a change */
-    bool is_broken;   /* the next request connects again */
+    /* NULL before the first request. After a failure, it holds the error message. */
+    struct kith_client *client;
+    bool has_changed;            /* a host has accepted a change */
+    bool is_broken;              /* the next request connects again */
     struct ssh_tunnel *tunnel;   /* carries the client, for an ssh:// address */
     struct ssh_target *ssh_host; /* of the latest attempt, if that used ssh; in ssh_mem */
     struct arena ssh_mem;
@@ -62,7 +62,8 @@ struct ask {
 
 /* ---- opening and closing ---- */
 
-/* The addresses to try, in order: at least one. `ret` has room for CONTEXTS_HOSTS_MAX. */
+/* Stores the addresses to try, in order, and returns their number, which is at least 1. `ret` must hold
+ * CONTEXTS_HOSTS_MAX entries. */
 uint32_t connection_addresses(const struct connection *conn, const char **ret);
 
 /* Connects to one of connection_addresses(), unless the connection is open. */
@@ -75,7 +76,7 @@ enum kith_client_result connection_open_address(struct connection *conn, const c
 /* Whether a lost connection must be opened again. ZeroMQ reconnects only to a single, plain address. */
 bool connection_is_indirect(const struct connection *conn);
 
-/* Connects to a TCP address through the host that was last reached with ssh. False: there is no such host.
+/* Connects to a TCP address through the host that was last reached with ssh. Returns false if there is no such host.
  * *ret_fd is non-blocking, or -1 after a failure. */
 bool connection_forward(const struct connection *conn, int *ret_fd, const char *host,
                         const char *port);
@@ -93,16 +94,16 @@ int connection_timeout_ms(const struct connection *conn, int default_ms);
 struct ask connection_try(struct connection *conn, enum wire_kind kind, const void *request,
                           int timeout_ms);
 
-/* The same, but returns only a response of the expected kind, and otherwise NULL. */
+/* Like connection_try(), but returns the response if it has the expected kind, and otherwise NULL. */
 const void *connection_query(struct connection *conn, enum wire_kind kind, const void *request,
                              enum wire_kind expected, int timeout_ms);
 
-/* Returns the response of the expected kind, and sets *ret_status to KITH_DONE. NULL: the error has been reported, and
- * *ret_status is KITH_FAILED, or KITH_USAGE if the request exceeds a bound. */
+/* Returns the response of the expected kind, and sets *ret_status to KITH_DONE. Otherwise reports the error, returns
+ * NULL, and sets KITH_FAILED, or KITH_USAGE if the request exceeds a bound. */
 const void *connection_request(struct connection *conn, enum wire_kind kind, const void *request,
                                enum wire_kind expected, int *ret_status);
 
-/* The same for a slow operation, whose response may take `response_ms`. Retries still end after the usual timeout. */
+/* Like connection_request(), for a response that may take `response_ms`. Retries still end after the usual timeout. */
 const void *connection_request_long(struct connection *conn, enum wire_kind kind,
                                     const void *request, enum wire_kind expected, int response_ms,
                                     int *ret_status);
@@ -112,8 +113,8 @@ const void *connection_request_long(struct connection *conn, enum wire_kind kind
 const struct bus *connection_find_bus(struct connection *conn, const char *service,
                                       int *ret_status);
 
-/* For streams on an open connection: sends a message without waiting, and receives the next one. The deadline is by
- * clock_now_us(), and its result is KITH_CLIENT_TIMEOUT. */
+/* For streams on an open connection: send a message without waiting, and receive the next one. Receiving yields
+ * KITH_CLIENT_TIMEOUT at `until_us`, by clock_now_us(). */
 void connection_send(struct connection *conn, enum wire_kind kind, const void *message);
 struct ask connection_receive(struct connection *conn, kith_time until_us);
 

@@ -14,13 +14,13 @@
 #include <termios.h>
 #include <unistd.h>
 
-/* How long the peer may wait for output, while there may be input that it is to have at once: the longer nothing was
- * typed, the longer. */
+/* Long-poll times. New input cannot be sent during a poll, so while input is open the wait backs off only from
+ * WAIT_SHORT_MS to WAIT_INPUT_MAX_MS. */
 #define WAIT_SHORT_MS   10u
 #define WAIT_TYPED_MS   100u
 #define WAIT_LONG_MS    5000u
 #define ATTACH_PAUSE_US 50000
-#define PATIENCE_US     (20 * KITH_SEC) /* with a peer that does not answer */
+#define PATIENCE_US     (20 * KITH_SEC) /* for a host that does not respond */
 
 static volatile sig_atomic_t interrupted;
 
@@ -29,7 +29,7 @@ static void on_interrupt(int number)
     interrupted = number;
 }
 
-/* Returns the previous handler. A signal that is ignored, as in a background job, stays so. */
+/* Returns the previous handler. An ignored signal, as in a background job, stays ignored. */
 static sighandler_t catch_signal(int number)
 {
     sighandler_t previous = signal(number, on_interrupt);
@@ -42,12 +42,12 @@ static sighandler_t catch_signal(int number)
 struct conversation {
     struct connection *conn;
     struct exec question;
-    uint8_t input[EXEC_INPUT_MAX]; /* that has not been taken */
+    uint8_t input[EXEC_INPUT_MAX]; /* not yet acknowledged by the host */
     size_t input_len;
     int in_fd, out_fd;
     bool terminal;
     uint32_t wait_ms;
-    bool flows; /* the last input was taken, so more can be sent at once */
+    bool flows; /* the host accepted all input, so more can follow immediately */
 };
 
 /* ---- the terminal ---- */
@@ -77,7 +77,7 @@ static void find_terminal(struct conversation *c)
     look_at_size(c);
 }
 
-/* Every key is the program's, Ctrl-C too. */
+/* Passes every key to the program, including Ctrl-C. */
 static void enter_terminal(struct conversation *c)
 {
     struct termios raw;
@@ -120,9 +120,9 @@ static void drop_input(struct conversation *c, uint64_t taken)
     c->question.input_from = taken;
 }
 
-/* ---- asking ---- */
+/* ---- requests ---- */
 
-/* What can only be said once is said again with the same session, so it is done once. */
+/* Retries carry the same session id and offsets, so they are idempotent. */
 static const struct exec_said *ask_on(struct conversation *c, int *ret_status)
 {
     kith_time until_us = clock_now_us() + PATIENCE_US;
@@ -146,7 +146,7 @@ static const struct exec_said *ask_on(struct conversation *c, int *ret_status)
     return NULL;
 }
 
-/* False: it is over, and *ret_status says how. */
+/* Does one round trip. Returns false when the session is over, with its exit status in *ret_status. */
 static bool go_on(struct conversation *c, int *ret_status)
 {
     arena_reset(c->conn->mem);
@@ -214,7 +214,7 @@ int exec_interactive(struct connection *conn, const char *instance, const char *
     return status;
 }
 
-/* Input is read only afterwards, and output of this answer comes again with the next. */
+/* Sends no input and does not advance the offsets, so the next response repeats any output of this one. */
 static bool try_attach(struct conversation *c)
 {
     arena_reset(c->conn->mem);
@@ -280,7 +280,8 @@ int exec_piped(struct connection *conn, const char *instance, const char *const 
     signal(SIGINT, on_int);
     signal(SIGTERM, on_term);
     if (interrupted == SIGINT || interrupted == SIGTERM)
-        raise(interrupted); /* it was only delayed to end the session, of which a host has few */
+        /* The signal was deferred only to close the session, since hosts limit their number. */
+        raise(interrupted);
     return status;
 }
 
@@ -297,8 +298,8 @@ int exec_connect(struct connection *conn, const char *instance, uint16_t port)
     while (go_on(c, &status))
         ;
     c->question.connect = 0;
-    c->question.end =
-        true; /* a host keeps few sessions, and would keep this one for half a minute */
+    /* Hosts limit the number of sessions, and would otherwise keep this one for half a minute. */
+    c->question.end = true;
     (void)connection_try(conn, WIRE_EXEC, &c->question, ASK_TIMEOUT_MS);
     mem_free(c);
     return status;

@@ -11,11 +11,12 @@
  */
 #include "client/connection/connection.h"
 
-/* With this process's standard input and output. A terminal is in raw mode meanwhile. It handles SIGINT and SIGTERM. */
+/* Uses this process's standard input and output. A terminal is put into raw mode for the session. Handles SIGINT and
+ * SIGTERM. */
 int exec_interactive(struct connection *conn, const char *instance, const char *const *words,
                      size_t words_n);
 
-/* With these descriptors, and without a terminal. `argv` ends with NULL. If `in_fd` is -1, there is no input. */
+/* Uses the given descriptors, without a terminal. `argv` ends with NULL. If `in_fd` is -1, there is no input. */
 int exec_piped(struct connection *conn, const char *instance, const char *const argv[], int in_fd,
                int out_fd);
 

@@ -18,7 +18,7 @@ static bool has_token(const struct connection *conn)
 
 const struct older_daemon *older_daemon_find(struct connection *conn, int timeout_ms)
 {
-    /* 0.1 answers nothing that comes with a token, and a later daemon may refuse the request and log that. */
+    /* Release 0.1 ignores requests that carry a token, and a later daemon may refuse this one and log the refusal. */
     if (has_token(conn))
         return NULL;
     const struct info *info =

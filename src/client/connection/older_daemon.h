@@ -5,13 +5,14 @@
 
 struct older_daemon {
     const char *version; /* such as "0.2" */
-    uint32_t feature;    /* its level (core/state/members.h) */
+    uint32_t feature;    /* feature level (core/state/members.h) */
 };
 
-/* NULL: the connected daemon is not older, or that cannot be found out. It costs a request. */
+/* Returns NULL if the connected daemon is not older, or its version cannot be determined. Costs one request. */
 const struct older_daemon *older_daemon_find(struct connection *conn, int timeout_ms);
 
-/* What the connected daemon would ignore in this request, as in "hosts ... do not support X"; NULL: nothing. */
+/* If the connected daemon would ignore part of the request, returns a phrase such as "do not support X". Otherwise
+ * returns NULL. */
 const char *older_daemon_ignores(struct connection *conn, enum wire_kind kind, const void *request,
                                  int timeout_ms);
 

@@ -20,10 +20,10 @@
 #define OPERATOR_DIR_OPERATOR_FILE "operator.key"
 #define OPERATOR_DIR_LOGIN_FILE    "login.token"
 
-/* The directory without regard to the context. NULL: neither the options nor the environment name one. */
+/* Returns the directory, ignoring the context; NULL if neither the options nor the environment name one. */
 const char *operator_dir_base(const struct connection *conn, struct arena *mem);
 
-/* Appends the path of a file in the directory. False: there is no directory, as above. */
+/* Appends the path of a file in the directory. Returns false if no directory is configured. */
 bool operator_dir_path(const struct connection *conn, struct buf *out, const char *file);
 
 /* The caller deinits *ret, also after an error. */
@@ -31,19 +31,19 @@ int operator_dir_load_context(struct connection *conn, const char *name, struct 
                               bool may_be_new);
 int operator_dir_use_context(struct connection *conn, const char *name);
 
-/* Reads the key file of the options, else operator.key. False: it cannot be read. Only the client knows whether a key
- * is needed, so this is no error. */
+/* Reads the key file of the options, or else operator.key. Returns false without reporting an error, since only the
+ * client library knows whether a key is needed. */
 bool operator_dir_read_key(const struct connection *conn, struct buf *ret);
 
-/* The API token to connect with, which takes precedence over a key and over ownership of the daemon's socket. It is
- * the token of the options, else none if the options name a key file, else $KITH_TOKEN, else the stored login. False:
- * there is none. */
+/* Reads the API token, which takes precedence over a key and over ownership of the daemon's socket. It is the token
+ * of the options, else none if the options name a key file, else $KITH_TOKEN, else the stored login. Returns false
+ * if there is none. */
 bool operator_dir_read_token(const struct connection *conn, struct buf *ret);
 
-/* Reads login.token as it is stored. False: it cannot be read. */
+/* Reads login.token without trimming. Returns false if it cannot be read. */
 bool operator_dir_read_login(const struct connection *conn, struct buf *ret);
 
-/* Removes what pasting a token, or printing it into a file, may have added. */
+/* Normalizes the encoding, and strips the whitespace that pasting or redirecting a token may add. */
 void operator_dir_trim_token(struct buf *text);
 
 bool operator_dir_has_cluster(struct connection *conn, const char *directory);

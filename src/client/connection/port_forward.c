@@ -10,7 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
-/* Moves past a number up to 65535. */
+/* Parses a number up to 65535, and advances *text. */
 static bool read_port(const char **text, uint16_t *ret)
 {
     char *end;

@@ -8,13 +8,13 @@
 #include <string.h>
 #include <unistd.h>
 
-/* Lines in one request: as many as it takes, and bytes that stay well below a frame's bound. */
+/* A batch is sent once it exceeds this size, far below the frame limit. */
 #define LINES_BYTES (1u << 20)
 #define LINES_READ  65536u
 
 /* ---- publish ---- */
 
-struct batch { /* of one request */
+struct batch { /* the messages of one request */
     const struct pubsub_source *source;
     struct bytes payloads[PUBLISH_PAYLOADS_MAX_ITEMS];
     uint32_t n;
@@ -46,7 +46,7 @@ static int send_batch(struct connection *conn, struct batch *b)
     return status;
 }
 
-/* Takes the bytes over. */
+/* Takes ownership of `data`. */
 static int add(struct connection *conn, struct batch *b, void *data, size_t len)
 {
     if (len > PUBLISH_PAYLOADS_MAX) {
@@ -75,7 +75,7 @@ static int add_stdin(struct connection *conn, struct batch *b)
     return add(conn, b, data, len);
 }
 
-/* Takes the whole lines out of the text. */
+/* Moves the complete lines from `text` to the batch. */
 static int add_whole_lines(struct connection *conn, struct batch *b, struct buf *text)
 {
     size_t at = 0;
@@ -96,7 +96,7 @@ static int add_whole_lines(struct connection *conn, struct batch *b, struct buf 
     return status;
 }
 
-/* Lines as they come: what one read brings is sent before the next, which may wait. */
+/* Sends the lines of each read before the next read, which may block. */
 static int add_lines(struct connection *conn, struct batch *b)
 {
     struct buf text = {0};
@@ -115,7 +115,7 @@ static int add_lines(struct connection *conn, struct batch *b)
         if (status == KITH_DONE)
             status = send_batch(conn, b);
     }
-    if (status == KITH_DONE && text.len > 0) /* a last line that does not end */
+    if (status == KITH_DONE && text.len > 0) /* a final line without a newline */
         status = add(conn, b, mem_copy(text.data, text.len), text.len);
     buf_deinit(&text);
     return status;
@@ -142,15 +142,15 @@ int pubsub_publish(struct connection *conn, const struct pubsub_source *source,
 
 #define LEASE_MS   10000
 #define RENEW_MS   3000
-#define TAKE_EVERY 256 /* messages: a quarter of the peer's window */
+#define TAKE_EVERY 256 /* messages; a quarter of the host's flow control window */
 
 struct stream {
     const struct pubsub_subscriber *subscriber;
     struct subscribe request;
     struct bytes patterns[SUBSCRIBE_PATTERNS_MAX_ITEMS];
-    uint64_t taken, told; /* messages */
+    uint64_t taken, told; /* message counts */
     uint64_t dropped;
-    uint64_t left; /* of the count; 0: no limit */
+    uint64_t left; /* messages still to deliver; 0 for no limit */
     bool ended;
 };
 
@@ -177,7 +177,7 @@ static int take(struct connection *conn, struct stream *s, const struct ask *a)
     if (a->kind == WIRE_FAILED)
         return kith_failed(BYTES_FMT, BYTES_ARG(((const struct failed *)a->answer)->text));
     if (a->kind != WIRE_DELIVERY)
-        return KITH_DONE; /* a renewal's answer */
+        return KITH_DONE; /* the response to a renewal */
     const struct delivery *d = a->answer;
 
     if (d->subscription != s->request.subscription)
@@ -192,7 +192,7 @@ static int take(struct connection *conn, struct stream *s, const struct ask *a)
     return status;
 }
 
-/* The peer has gone, and forgets whom it sent what. Waits until one takes the subscription there again. */
+/* The subscription and its counters are lost with the connection. Retries until a host accepts it again. */
 static int subscribe_again(struct connection *conn, struct stream *s, kith_time end_us)
 {
     struct ask a = {0};
@@ -223,7 +223,7 @@ static int ended_in_time(const struct stream *s)
                        : KITH_DONE;
 }
 
-/* Until the count, the time-out if one was given, or a signal. */
+/* Runs until the count is reached, the timeout expires or an error occurs. */
 static int follow(struct connection *conn, struct stream *s)
 {
     kith_time end_us = s->subscriber->timeout_ms >= 0

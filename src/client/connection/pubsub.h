@@ -24,10 +24,10 @@ int pubsub_publish(struct connection *conn, const struct pubsub_source *source,
 struct pubsub_subscriber {
     const char *const *patterns; /* at most SUBSCRIBE_PATTERNS_MAX_ITEMS */
     uint32_t patterns_n;
-    uint64_t count;     /* of messages to deliver; 0: no limit */
-    int64_t timeout_ms; /* negative: none. Missing the count is a failure */
-    const char
-        *greeting; /* printed on stderr once the host has accepted the subscription; may be NULL */
+    uint64_t count;     /* messages to deliver; 0 for no limit */
+    int64_t timeout_ms; /* negative for none; expiry before `count` is reached is a failure */
+    /* Printed on stderr once the host has accepted the subscription. May be NULL. */
+    const char *greeting;
     /* Returns an exit status, and anything but KITH_DONE ends the subscription. */
     int (*deliver)(void *user, const struct delivery *messages);
     void *user;

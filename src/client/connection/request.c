@@ -9,7 +9,7 @@
 #include <time.h>
 
 #define PAUSE_MS   300
-#define VERSION_MS 300 /* for the version of a daemon that did not respond */
+#define VERSION_MS 300 /* timeout for querying the version after a request has timed out */
 
 void ask_pause(void)
 {

@@ -32,7 +32,7 @@ static const char **member_names(struct connection *conn, size_t *ret_n)
     return names;
 }
 
-/* True: a suggestion was printed, or the word is one of the names. */
+/* Returns true if a suggestion was printed, or the word is one of the names. */
 static bool compare(const char *word, const char **names, size_t n)
 {
     const char *near = nearest(bytes_str(word), names, n);
@@ -69,7 +69,8 @@ static const struct stack_list *all_stacks(struct connection *conn)
     return a.result == KITH_CLIENT_OK && a.kind == WIRE_STACK_LIST ? a.answer : &none;
 }
 
-/* Offers the full name of each stack's service whose short name is the word, or else is near it. True: there is one. */
+/* Suggests the full name of each stack service whose short name is closest to `word`. Returns true if there is a
+ * match. */
 static bool compare_short_names(struct connection *conn, const char *word, bool skip_exact)
 {
     const struct stack_list *all = all_stacks(conn);

@@ -6,8 +6,8 @@
  */
 #include "client/connection/connection.h"
 
-/* For words that may each name a service or a host. The short name of a stack's service is offered its full name,
- * unless it is spelled correctly and `skip_exact` is set. */
+/* For words that may each name a service or a host. For the short name of a stack's service it suggests the full
+ * name, unless the short name matches exactly and `skip_exact` is set. */
 void suggest_names(struct connection *conn, const char *const *words, size_t words_n,
                    bool skip_exact);
 

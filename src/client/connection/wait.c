@@ -2,10 +2,9 @@
 
 #include <string.h>
 
-#define STEP_MS 2000 /* for one look */
+#define STEP_MS 2000
 
-/* A peer of an earlier release does not know get_rollout, and is silent: what it says of the service is all there
- * is. */
+/* An earlier release ignores get_rollout, so fall back to the counts of get_services. */
 static bool look_as_before(struct connection *conn, const struct wait *w, struct bytes name,
                            struct buf *line)
 {
@@ -24,7 +23,8 @@ static bool look_as_before(struct connection *conn, const struct wait *w, struct
     return true;
 }
 
-/* Appends what is missing of one. KITH_FAILED: it will not come, which has been said. */
+/* Appends the service's progress to `line`, unless it has settled. Returns KITH_FAILED after reporting a permanent
+ * failure. */
 static int look(struct connection *conn, const struct wait *w, struct bytes name, struct buf *line)
 {
     struct ask a = connection_try(conn, WIRE_GET_ROLLOUT, &(struct get_rollout){name}, STEP_MS);
@@ -79,7 +79,7 @@ static size_t skip_digits(const struct buf *b, size_t at)
     return at;
 }
 
-/* But for how long something still takes: "starts again in 3 s". */
+/* Ignores countdowns, as in "starts again in 3 s". */
 static bool says_the_same(const struct buf *a, const struct buf *b)
 {
     size_t i = 0, j = 0;
@@ -118,7 +118,7 @@ int wait_for_services(struct connection *conn, const struct wait *w, kith_time d
     return status;
 }
 
-/* Where it stands by the newest step of its history; PROPOSED when nobody can say. */
+/* Returns the command's state, or PROPOSED if it is unavailable. *why gets the text of the newest history entry. */
 static enum command_state command_stands(struct connection *conn, const struct ulid *id,
                                          struct buf *why)
 {
@@ -188,7 +188,7 @@ void wait_name_instances(struct connection *conn, struct bytes host)
     }
 }
 
-/* The state of the batch, in conn->mem. NULL: ask again, or give up if *ret_status is set. */
+/* Returns the batch's state, in conn->mem. On NULL, the caller retries unless *ret_status was set. */
 static const struct command_info *poll_batch(struct connection *conn, const struct ulid *id,
                                              int *ret_status)
 {

@@ -15,20 +15,20 @@
 struct wait {
     const struct bytes *names;
     uint32_t names_n;
-    bool version; /* they have a new version: fail as soon as that is rolled back */
+    bool version; /* a new version was applied: fail if it is rolled back */
     bool removed; /* wait until they are gone */
 };
 
-/* Until the services are in their desired state. It prints what is still missing whenever that changes. */
+/* Waits until the services are in their desired state. Prints the progress whenever it changes. */
 int wait_for_services(struct connection *conn, const struct wait *w, kith_time deadline_us);
 
-/* Until a command of any kind has completed. */
+/* Waits until a command of any kind has completed. */
 int wait_for_command(struct connection *conn, const struct ulid *id, kith_time deadline_us);
 
-/* Until a batch has completed. It prints each change of a step's state. */
+/* Waits until a batch has completed. Prints each change of a step's state. */
 int wait_for_batch(struct connection *conn, const struct ulid *id, kith_time deadline_us);
 
-/* Until the first step of a batch has been carried out. *ret is its result, in conn->mem. */
+/* Waits until the first step of a batch has been carried out. *ret is its result, in conn->mem. */
 int wait_for_first_step(struct connection *conn, const struct ulid *id, kith_time deadline_us,
                         struct changed *ret);
 

@@ -20,7 +20,7 @@ static struct bytes reference_of(const struct lookup *l, const struct compose_bu
                                   bytes_str(build->image), mem);
 }
 
-/* For all services that name it. */
+/* Assigns the built image to all services that name it. */
 static void use_image(struct deploy_images *d, const struct lookup *l,
                       const struct compose_build *build, struct image_facts facts)
 {

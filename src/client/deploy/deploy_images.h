@@ -10,7 +10,7 @@
 
 struct built_image;
 
-/* The caller sets the first two members and zeroes the rest. image_work_deinit() of `work` frees it. */
+/* The caller sets the first two members, zeroes the rest, and frees everything with image_work_deinit(&work). */
 struct deploy_images {
     const char *builder; /* see pushing_builder() */
     bool dry_run;        /* build nothing, and assume the images of the last build */

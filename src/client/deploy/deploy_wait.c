@@ -8,17 +8,18 @@
 #define REQUEST_MS 2000
 #define POLL_US    100000
 #define CRASH_LOOP_EXITS                                                                           \
-    9 /* a dependency may come up meanwhile, and an update is rolled back earlier (VERSION_CHECK_EXITS) */
+    9 /* Leaves time for a dependency to come up, and for an update to be rolled back first (VERSION_CHECK_EXITS). */
 /* Long enough for another host to be tried, and for a stopping instance to free its resources. */
 #define BLOCKED_US (10 * KITH_SEC)
 
 struct watched {
-    struct buf stage, steps; /* what was printed: see report() */
-    struct ulid instance;    /* and how often it had exited when it was first seen */
+    struct buf stage, steps; /* already printed; see report_progress() */
+    struct ulid instance;    /* `exits` is its exit count when first seen */
     uint32_t exits;
     uint32_t ready;
     kith_time seen_us,
-        blocked_us; /* when it was last examined; the time without a host since `ready` rose */
+        /* The time of the last poll, and the total time without a host since `ready` last rose. */
+        blocked_us;
 };
 
 struct waiting {
@@ -61,8 +62,8 @@ static bool is_crash_looping(struct watched *w, const struct stack_service *s)
     return s->exits >= w->exits + CRASH_LOOP_EXITS;
 }
 
-/* The times add up, because a refused slot is placed again every few seconds. `excused`: room may be about to be
- * freed. */
+/* Accumulates the blocked time, because a refused slot is placed again every few seconds. `removing` resets it,
+ * since capacity may be about to be freed. */
 static bool stays_blocked(struct watched *w, const struct stack_service *s, bool excused)
 {
     kith_time now_us = clock_now_us();
@@ -105,7 +106,7 @@ static const struct stack_service *find(const struct stack_info *stack, struct b
     return NULL;
 }
 
-/* *ret_open is a service that has not settled, or NULL. */
+/* Sets *ret_pending to a service that has not settled, or NULL. */
 static int examine(const struct waiting *w, const struct stack_info *stack,
                    const struct stack_service **ret_open)
 {
@@ -128,7 +129,7 @@ static int examine(const struct waiting *w, const struct stack_info *stack,
                 BYTES_FMT " cannot start: " BYTES_FMT "; see `kith why " BYTES_FMT "`",
                 BYTES_ARG(s->name), BYTES_ARG(s->blocked), BYTES_ARG(s->service));
         report(&w->watched[i], s);
-        /* Of several, one without dependencies is more likely the cause. */
+        /* Prefer a service without dependencies, which is more likely the cause. */
         if (!s->settled && (!*ret_open || !w->watch->specs[i].depends_on_n))
             *ret_open = s;
     }

@@ -16,8 +16,8 @@ struct deploy_watch {
     void *user;
 };
 
-/* Returns the stack, in conn->mem, once all the services have settled. NULL: the deploy has failed or timed out, which
- * has been reported. It resets conn->mem. */
+/* Returns the stack, in conn->mem, once all the services have settled. Returns NULL after reporting a failure or
+ * timeout. Resets conn->mem. */
 const struct stack_info *deploy_wait(struct connection *conn, const struct deploy_watch *watch);
 
 #endif

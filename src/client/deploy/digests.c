@@ -9,7 +9,7 @@
 #define APPLY_TIMEOUT_S 20
 #define ANSWER_MARGIN_S 10
 
-/* ---- asking the hosts ---- */
+/* ---- resolving on the hosts ---- */
 
 static bool has_digests(const struct image_facts *images, uint32_t count)
 {
@@ -29,7 +29,7 @@ static void take_answer(const struct resolved_images *answer, struct image_facts
     }
 }
 
-/* An earlier release does not answer at all. An empty request shows that without the long wait for a registry. */
+/* An earlier release does not respond at all. An empty request detects that without the long registry timeout. */
 static struct ask ask_for_digests(struct connection *conn, const struct resolve_images *request)
 {
     struct resolve_images empty = {.service = request->service, .stack = request->stack};
@@ -41,8 +41,8 @@ static struct ask ask_for_digests(struct connection *conn, const struct resolve_
                           (int)(request->timeout_s + ANSWER_MARGIN_S) * 1000);
 }
 
-/* For the images without a digest. The hosts' errors replace those in *why. A cluster that refuses the request, as an
- * older one does, leaves *why as it is: what the caller sends next is refused too, or works without digests. */
+/* Resolves the images that lack a digest. The hosts' errors replace those in *why. Most refusals, such as an older
+ * cluster's, leave *why unchanged: the caller's next request is then refused too, or works without digests. */
 static void ask_hosts(struct connection *conn, struct resolve_images request,
                       struct image_facts *images, uint32_t count, struct arena *mem,
                       struct buf *why)
@@ -92,7 +92,7 @@ bool digests_resolve(void *arg, struct image_facts *images, uint32_t count, stru
 
 /* ---- service files ---- */
 
-/* The container of the service as it is now; NULL: there is none. It lasts until the next request. */
+/* Returns the service's current container specification, in conn->mem, or NULL. */
 static const struct container_spec *present(struct connection *conn,
                                             const struct service_spec *spec)
 {
@@ -106,7 +106,7 @@ static const struct container_spec *present(struct connection *conn,
                                                            : NULL;
 }
 
-/* Gives it the digest that its service has, if that still holds. Returns whether the tag has to be resolved. */
+/* Reuses the deployed service's digest if the image is unchanged. Returns whether the tag must be resolved. */
 static bool keep_digest(struct connection *conn, struct service_spec *spec, bool pull,
                         struct arena *mem)
 {
@@ -129,8 +129,9 @@ static bool keep_digest(struct connection *conn, struct service_spec *spec, bool
     return in_stack || !image_reference_digest(next->image).len;
 }
 
-/* Gives it the pushed image that it names. Returns whether no registry is to be asked. That also holds once the host
- * has not answered (*may_ask): a registry may have another image of that name, and the host looks it up again. */
+/* Points `spec` at the pushed image that it names. Returns true if no registry should be queried. That includes a
+ * host that did not respond (*host_responds): a registry may have a different image of that name, and the host
+ * repeats the lookup itself. */
 static bool use_pushed(struct connection *conn, struct service_spec *spec, bool *may_ask,
                        struct arena *mem)
 {
@@ -155,7 +156,7 @@ static bool use_pushed(struct connection *conn, struct service_spec *spec, bool 
         return true;
     }
     if (!found || !found->images_n || !found->images->facts.digest.len)
-        return image_reference_is_pushed(next->image); /* which no registry has either */
+        return image_reference_is_pushed(next->image); /* registries never have such a reference */
     next->image = arena_bytes(mem, found->images->facts.pushed);
     next->digest = arena_bytes(mem, found->images->facts.digest);
     image_reference_set_platforms(next, found->images->facts.platforms,
@@ -163,7 +164,6 @@ static bool use_pushed(struct connection *conn, struct service_spec *spec, bool 
     return true;
 }
 
-/* The entry of this reference, which is added if it is new. */
 static struct image_facts *entry_of(struct image_facts *images, uint32_t *count,
                                     struct bytes reference)
 {
@@ -211,7 +211,7 @@ static void pin_all(struct connection *conn, struct service_spec **specs, uint32
 void digests_pin(struct connection *conn, struct service_file *file, bool pull, struct arena *mem)
 {
     struct service_spec *specs = arena_array(mem, file->count, sizeof(*specs));
-    struct service_spec **groups[2]; /* by whether they are in a stack */
+    struct service_spec **groups[2]; /* indexed by in_stack */
     uint32_t counts[2] = {0, 0};
     bool may_ask = true;
 

@@ -10,7 +10,8 @@ struct digests_for {
     struct bytes stack;
 };
 
-/* For struct compose_resolver, with a struct digests_for. The hosts resolve what this machine cannot read. */
+/* The callback for struct compose_resolver; `arg` is a struct digests_context. The hosts resolve the images that
+ * this machine cannot read. */
 bool digests_resolve(void *arg, struct image_facts *images, uint32_t count, struct arena *mem,
                      struct buf *why);
 

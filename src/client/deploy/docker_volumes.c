@@ -6,7 +6,7 @@
 
 #define DOCKER_TIMEOUT (5 * KITH_SEC)
 
-/* One name a line, after an empty line. Without a Docker that answers there are none. */
+/* Returns one name per line, after a leading newline. The list is empty if Docker does not respond. */
 static const char *list_docker_volumes(struct arena *mem)
 {
     struct spawn_plan plan = {.argv =

@@ -9,8 +9,8 @@ struct docker_volumes {
     uint32_t count;
 };
 
-/* Finds the volumes that these services would create empty, although the local Docker has one of that name. There are
- * none without a Docker that responds. *ret is in mem. Returns an exit status, and has reported any error. */
+/* Finds the volumes that these services would create empty although the local Docker has a volume of that name.
+ * Finds none if Docker does not respond. *ret is in `mem`. Returns an exit status, and has reported any error. */
 int docker_volumes_find(struct connection *conn, const struct service_spec *specs, uint32_t count,
                         struct docker_volumes *ret, struct arena *mem);
 

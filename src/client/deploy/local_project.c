@@ -25,7 +25,7 @@ static enum compose_file_type local_type(void *arg, const char *path)
     struct stat st;
 
     (void)arg;
-    if (stat(path, &st) != 0) /* what cannot be examined must not pass for absent */
+    if (stat(path, &st) != 0) /* an inaccessible path must not count as absent */
         return errno == ENOENT || errno == ENOTDIR ? COMPOSE_ABSENT : COMPOSE_SPECIAL;
     return S_ISREG(st.st_mode)   ? COMPOSE_REGULAR
            : S_ISDIR(st.st_mode) ? COMPOSE_DIRECTORY

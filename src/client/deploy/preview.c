@@ -106,7 +106,8 @@ static bool is_small(const struct service_file *file)
     return instances <= INSTANCES_MAX;
 }
 
-/* "NAME/SLOT: why", as `kith what-if --apply` has it of an instance that would have no host. Empty: another line. */
+/* Extracts the reason from "NAME/SLOT: reason", the line of `kith what-if --apply` for an unschedulable instance.
+ * Empty for any other line. */
 static struct bytes why_nowhere(struct bytes line, struct bytes name)
 {
     const char *colon = memchr(line.data, ':', line.len);

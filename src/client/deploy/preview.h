@@ -1,14 +1,15 @@
 #ifndef KITH_DEPLOY_PREVIEW_H
 #define KITH_DEPLOY_PREVIEW_H
-/* What applying a service file would do: how it differs from what runs, and which instances would have no host. */
+/* Previews an apply: how a service file differs from the deployed service, and which instances could not be
+ * scheduled. */
 #include "client/connection/connection.h"
 #include "formats/spec/service_file.h"
 
-/* Appends the service file of the first service in a response, or nothing for a service that is only registered.
- * KITH_FAILED: the caller may not read it, which has been reported. */
+/* Appends the service file of the first service in a response, or nothing for an externally registered service.
+ * Reports an error and returns KITH_FAILED if the caller may not read it. */
 int preview_write_file(struct buf *out, const struct services *all);
 
-/* The same for the service with this name, and nothing if there is none. Returns an exit status. */
+/* Requests and appends the file of the named service, or nothing if there is none. Returns an exit status. */
 int preview_current_file(struct connection *conn, struct bytes name, struct buf *ret);
 
 /* Appends all lines of both texts, each after "  ", "- " or "+ ", with as few changes as possible. */

@@ -14,7 +14,7 @@
 #define ANNOUNCED_MB 10 /* a smaller transfer prints a line only if it is slow */
 #define CLEAR_LINE   "\r\033[K"
 
-/* 0: it is not a terminal that can redraw a line. */
+/* Returns 0 unless stderr is a terminal that can redraw a line. */
 static int count_columns(void)
 {
     const char *term = getenv("TERM");

@@ -7,9 +7,9 @@
 #include <stdint.h>
 
 struct progress {
-    const char *what; /* printable */
+    const char *what; /* must be safe to print on a terminal */
     uint64_t total_bytes;
-    kith_time shown_us; /* 0: not yet */
+    kith_time shown_us; /* time of the last update, or 0 */
     bool drawn;         /* the bar is on the screen */
 };
 

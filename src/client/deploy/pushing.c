@@ -13,21 +13,22 @@
 #define PART_TIMEOUT_MS  30000
 #define STORE_TIMEOUT_MS 1800000 /* the host unpacks the image */
 #define RECONNECT_MS     60000
-#define ROUNDS           3               /* of sending layers: they may get damaged, or be swept */
-#define COPY_US          (25 * KITH_SEC) /* for the second copy, and a second for each COPY_RATE bytes */
-#define COPY_RATE        (1u << 20)
-#define POLL_US          10000
-#define POLL_MAX_US      200000
+#define ROUNDS           3 /* uploaded layers may be damaged or garbage-collected */
+/* Timeout for the second copy, plus one second per COPY_RATE bytes. */
+#define COPY_US     (25 * KITH_SEC)
+#define COPY_RATE   (1u << 20)
+#define POLL_US     10000
+#define POLL_MAX_US 200000
 
 struct pushing {
     struct connection *conn;
     struct image_work *work;
     struct image_local *image;
     struct bytes reference;
-    const char *name; /* for people */
+    const char *name; /* for messages */
     struct progress progress;
     uint64_t sent_bytes,
-        done_bytes; /* the latter of this round, and with what the host had already */
+        done_bytes; /* Bytes sent in total, and the size of this round's completed layers. */
     uint8_t *part;
 };
 
@@ -73,13 +74,13 @@ static bool is_lost(const struct ask *a)
     return a->result == KITH_CLIENT_TIMEOUT || a->result == KITH_CLIENT_UNREACHABLE;
 }
 
-/* --timeout can only shorten it. */
+/* --timeout can only shorten `ms`. */
 static int at_most_ms(const struct connection *conn, int ms)
 {
     return connection_timeout_ms(conn, ms) < ms ? connection_timeout_ms(conn, ms) : ms;
 }
 
-/* Both requests can be repeated. NULL: it was reported. */
+/* Reconnects and retries, which is safe for put_layer and push_image. Returns NULL after reporting an error. */
 static const void *ask_resuming(struct pushing *p, enum wire_kind kind, const void *request,
                                 enum wire_kind expected, int timeout_ms)
 {
@@ -246,7 +247,7 @@ static int look_up(struct pushing *p, enum standing *ret)
     return status;
 }
 
-/* Otherwise the loss of one host just after a deploy would take the image with it. */
+/* Without a second copy, losing one host just after a deploy would lose the image. */
 static int await_copy(struct pushing *p)
 {
     kith_time wait_us = COPY_US + (kith_time)(p->progress.total_bytes / COPY_RATE) * KITH_SEC;

@@ -23,7 +23,7 @@ struct files {
     struct arena *mem;
 };
 
-/* ---- which ---- */
+/* ---- collecting paths ---- */
 
 static void add(struct files *f, const char *path)
 {
@@ -58,7 +58,7 @@ static int add_directory(struct files *f, const char *path)
     return n ? KITH_DONE : kith_failed("the directory %s has no *.yaml or *.yml file", path);
 }
 
-/* ---- one of them ---- */
+/* ---- reading one file ---- */
 
 static int read_text(struct buf *ret, const char *path)
 {
@@ -100,9 +100,9 @@ int service_files_read_one(struct service_file *ret, const char *path, struct ar
     return status;
 }
 
-/* ---- together ---- */
+/* ---- merging files ---- */
 
-/* The first of `all` whose file defines this name; `n`: none. */
+/* Returns the index of the first file that defines the service, or `n`. */
 static uint32_t find(const struct service_file *all, uint32_t n, struct bytes name)
 {
     for (uint32_t i = 0; i < n; i++) {
@@ -140,7 +140,7 @@ static int join(const struct files *f, const struct service_file *all, struct se
     return KITH_DONE;
 }
 
-/* Only hints: the hosts may know other zones than this machine. */
+/* Only warns, since the hosts may know other time zones than this machine. */
 static void look_at_zones(const struct service_file *file, struct arena *mem)
 {
     for (uint32_t i = 0; i < file->count && access(ZONES, F_OK) == 0; i++) {

@@ -14,10 +14,10 @@
 #include <unistd.h>
 
 #define PART_BYTES        (512u << 10)
-#define PART_TIMEOUT_MS   120000 /* the last one waits for the disk */
+#define PART_TIMEOUT_MS   120000 /* the last part waits for the disk */
 #define COPIES_TIMEOUT_MS 60000
 #define PROGRESS_US       (5 * KITH_SEC)
-#define SINGLE_FILE       "file" /* its name in the archive */
+#define SINGLE_FILE       "file" /* the name of a single file inside its archive */
 
 enum packing { PACKING_DIRECTORY, PACKING_FILE, PACKING_IMPORT, PACKING_NONE };
 
@@ -25,15 +25,15 @@ struct upload {
     struct upload *next;
     const char *path;
     enum packing packing;
-    int archive_fd;           /* PACKING_NONE */
+    int archive_fd;           /* the ready-made archive, for PACKING_NONE */
     struct put_blob blob;     /* without offset and data */
-    struct mount_spec *seeds; /* borrowed; NULL: it is no seed, or that has been looked at */
+    struct mount_spec *seeds; /* borrowed; NULL for a non-seed, and after upload_keep_seeds() */
     bool needless, marked;
-    struct bytes syncs; /* the volume that it is copied into; empty: none */
+    struct bytes syncs; /* the volume to copy the files into; may be empty */
     struct arena mem;
 };
 
-/* ---- reading it ---- */
+/* ---- reading archives ---- */
 
 static int start_tar(struct local_program *ret, struct upload *u)
 {
@@ -45,7 +45,7 @@ static int start_tar(struct local_program *ret, struct upload *u)
         *next++ = "--pax-option=exthdr.name=%d/PaxHeaders/%f,delete=atime,delete=ctime";
         *next++ = "--xattrs";
         *next++ = "--acls";
-    } else { /* a fresh checkout has the same digest */
+    } else { /* omit times, so that a fresh checkout has the same digest */
         *next++ = "--format=gnu";
         *next++ = "--mtime=@0";
     }
@@ -61,7 +61,7 @@ static int start_tar(struct local_program *ret, struct upload *u)
     return local_program_start(ret, argv);
 }
 
-/* Fills the buffer, but for the end of the input. */
+/* Fills the buffer, except at the end of the input. */
 static ssize_t read_part(int fd, uint8_t *part)
 {
     size_t len = 0;
@@ -139,7 +139,7 @@ static int find_digest(struct upload *u)
     return u->blob.size ? KITH_DONE : kith_failed("%s is empty", u->path);
 }
 
-/* ---- what is to be sent ---- */
+/* ---- adding uploads ---- */
 
 static struct upload *add(struct upload_set *set, const char *path)
 {
@@ -246,7 +246,7 @@ static int spool_part(void *arg, struct bytes part)
         strerror(errno));
 }
 
-/* A pipe can be read only once. */
+/* Copies a pipe to a temporary file, since the archive is read twice. */
 static int spool(struct upload *u, int fd)
 {
     const char *dir = getenv("TMPDIR");
@@ -293,7 +293,7 @@ int upload_import(struct upload_set *set, const char *source, struct bytes stack
     return KITH_DONE;
 }
 
-/* ---- sending it ---- */
+/* ---- sending ---- */
 
 struct sending {
     struct connection *conn;
@@ -347,8 +347,8 @@ static void keep_seed(struct connection *conn, struct upload *u, bool can_sync)
     const struct volume_list *list =
         a.result == KITH_CLIENT_OK && a.kind == WIRE_VOLUME_LIST ? a.answer : NULL;
 
-    if (!list || !list->volumes_n ||
-        list->volumes->state == VOLUME_STATE_CREATING) /* which may have lost its seed */
+    /* Its seed may have been lost. */
+    if (!list || !list->volumes_n || list->volumes->state == VOLUME_STATE_CREATING)
         return;
     if (u->marked) {
         if (find_packed(u))
@@ -426,7 +426,7 @@ static int send_missing(struct connection *conn, struct upload *u)
     return status == KITH_DONE && s.blob.offset != s.blob.size ? changed(u) : status;
 }
 
-/* Otherwise the loss of one host just after a deploy would take the files with it. */
+/* Without copies, losing one host just after a deploy would lose the files. */
 static int await_copies(struct connection *conn, const struct upload *u, kith_time until_us)
 {
     int status = KITH_DONE;

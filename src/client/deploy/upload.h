@@ -30,15 +30,16 @@ void upload_set_deinit(struct upload_set *set);
 int upload_mount(struct upload_set *set, struct mount_spec *mount, const char *path,
                  const struct service_spec *owner);
 
-/* The same for every mount in a file whose local path beside_resolve() has made absolute. New lists are in mem. */
+/* Calls upload_mount() for each mount whose local path beside_resolve() has made absolute. Allocates new lists in
+ * `mem`. */
 int upload_service_file(struct upload_set *set, struct service_file *file, struct arena *mem);
 
 /* For a new volume: a directory with owners, modes and times, a tar archive, or "-" for one on standard input. */
 int upload_import(struct upload_set *set, const char *source, struct bytes stack,
                   struct bytes *ret_digest);
 
-/* Marks a directory that upload_mount() has added as a seed: it is to be copied into its volume, if that exists. Call
- * it before upload_keep_seeds(). */
+/* Marks a seed directory from upload_mount() to be copied into its volume, if the volume exists. A seed is a
+ * volume's initial content. Call before upload_keep_seeds(). */
 int upload_mark_sync(struct upload_set *set, const char *path);
 
 /* ---- sending them ---- */

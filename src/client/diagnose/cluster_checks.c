@@ -6,7 +6,7 @@
 #include "core/wire/gen/telemetry.h"
 #include "core/wire/gen/volume.h"
 
-#define EXPORT_GRACE_MS 60000 /* a receiver that restarts is back sooner */
+#define EXPORT_GRACE_MS 60000 /* longer than a restart of the receiver */
 
 static void check_host(struct findings *f, const struct member_info *m)
 {

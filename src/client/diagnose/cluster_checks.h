@@ -13,8 +13,8 @@ struct cluster_check {
     enum wire_kind request_kind, response_kind;
     const void *request;
     void (*evaluate)(struct findings *f, const void *response, int64_t now_ms);
-    const char
-        *required_counter; /* only daemons with this counter support the request; NULL: all do */
+    /* Only daemons with this counter support the request. NULL if all do. */
+    const char *required_counter;
 };
 
 /* In the order of the output. */

@@ -18,11 +18,12 @@
 #define DATA_DIRECTORY "/var/lib/kith"
 #define DEFAULT_SOCKET "/run/kith/kithd.sock"
 #define CONNECT_MS     2000
-#define HOSTS_MAX      32 /* that are connected to */
+#define HOSTS_MAX      32 /* hosts whose ports are probed */
 #define DISK_FAILED    (UINT64_C(512) << 20)
-#define DISK_WARNING   10 /* percent */
+#define DISK_WARNING   10 /* percent free */
 
-static const unsigned peer_ports[] = {0, 1, PORT_OFFSET(PORT_CLIENT)}; /* above the base */
+/* Offsets from the port base. */
+static const unsigned peer_ports[] = {0, 1, PORT_OFFSET(PORT_CLIENT)};
 #define PEER_PORTS (sizeof(peer_ports) / sizeof(*peer_ports))
 
 /* ---- the system ---- */
@@ -123,7 +124,7 @@ void host_check_disk(struct findings *f, const char *data_directory)
     char *path = arena_printf(&f->mem, "%s", data_directory), *slash;
     struct statfs fs;
 
-    while (statfs(path, &fs) != 0) { /* kithd creates what is missing */
+    while (statfs(path, &fs) != 0) { /* kithd creates missing directories, so try the parent */
         if (errno != ENOENT || !(slash = strrchr(path, '/')) || strcmp(path, "/") == 0) {
             findings_add(f, FINDING_FAILED, "disk", "Correct `data` in the configuration.",
                          "cannot use %s: %s", data_directory, strerror(errno));
@@ -183,7 +184,7 @@ struct attempt {
     int fd, error;
 };
 
-/* False: the host has no literal TCP address. */
+/* Returns false if the host has no literal TCP address. */
 static bool begin_attempt(struct attempt *ret, const struct member_info *m, unsigned offset,
                           struct arena *mem)
 {

@@ -12,12 +12,12 @@
 const char *host_checks_data_directory(const struct config *config, struct arena *mem);
 /* The socket of a daemon with that data directory. */
 const char *host_checks_socket(const char *data_directory, struct arena *mem);
-/* The path of a program in $PATH, or where a system service finds it. NULL: it is not installed. */
+/* Searches $PATH and the sbin directories. Returns NULL if the program is not installed. */
 const char *host_checks_find_program(const char *name, struct arena *mem);
 
-/* `daemon` is its response at `socket`, or NULL. */
+/* `daemon` is the get_info response from `socket`, or NULL. */
 void host_check_daemon(struct findings *f, const struct info *daemon, const char *socket);
-/* While the daemon is down: whether its ports are free. */
+/* Checks that the daemon's ports are free. Call only while it is down. */
 void host_check_ports(struct findings *f, const struct config *config);
 /* Connects to the ports of up to 32 other hosts concurrently, for 2 s at most. `members` may be NULL. */
 void host_check_peers(struct findings *f, const struct member_list *members,

@@ -21,8 +21,8 @@ static enum probe_result classify_handshake(const struct client_seen *seen)
     return seen->state == LINK_TRYING ? PROBE_SILENT : PROBE_FOREIGN;
 }
 
-/* libzmq takes most other protocols for a very old ZeroMQ with unknown keys. If only one side has keys and the peer
- * closes the connection first, libzmq reports just a broken connection. */
+/* libzmq mistakes most other protocols for a very old ZeroMQ with unknown keys. If only one side has keys and the
+ * peer closes the connection first, libzmq reports just a broken connection. */
 static void refine_by_greeting(struct probe_peer *p, bool insecure)
 {
     struct buf uri = {0};

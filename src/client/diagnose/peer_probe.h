@@ -17,34 +17,34 @@
 /* Each result has its own remedy. */
 enum probe_result {
     PROBE_OK,
-    PROBE_UNREACHABLE,  /* nothing accepts a connection */
-    PROBE_SILENT,       /* the handshake times out */
-    PROBE_STRANGER,     /* it does not speak ZeroMQ */
+    PROBE_UNREACHABLE, /* nothing accepts a connection */
+    PROBE_SILENT,
+    PROBE_STRANGER,
     PROBE_KEYS,         /* only one side uses keys */
-    PROBE_FOREIGN,      /* it has other ring keys */
+    PROBE_FOREIGN,      /* the host has another cluster's ring key */
     PROBE_NO_KEY,       /* this client has no key */
-    PROBE_NOT_ADMITTED, /* the ring is right, but it rejects this client's key */
-    PROBE_CLUSTER,      /* it responds for another cluster */
+    PROBE_NOT_ADMITTED, /* the ring key matches, but the host rejects this client's key */
+    PROBE_CLUSTER,      /* the response names another cluster */
     PROBE_VERSION,      /* there is no common protocol version */
-    PROBE_MUTE,         /* it does not respond after the handshake */
+    PROBE_MUTE,         /* the handshake succeeds, but requests get no response */
 };
 
 struct probe_peer { /* zeroed at first, except for the address */
     const char *addr;
     bool local; /* the daemon's socket, which needs no keys */
     enum probe_result result;
-    const char *why; /* of a failure */
+    const char *why; /* failure message */
     struct client_seen seen;
     kith_time rtts_us[PROBE_PINGS_MAX]; /* sorted */
     uint32_t rtts_n;
-    int64_t ahead_us, ahead_error_us;  /* the offset of its clock, and the error bound of that */
-    const struct info *info;           /* NULL: no response */
-    const struct member_list *members; /* likewise */
+    int64_t ahead_us, ahead_error_us;  /* the peer's clock offset and its error bound */
+    const struct info *info;           /* NULL if there was no response */
+    const struct member_list *members; /* NULL if there was no response */
 };
 
 struct probe_difference {
     const char *what; /* "member h3", "cluster", "clock" */
-    const char **saw; /* by peer; NULL for one that has not responded */
+    const char **saw; /* each peer's value; NULL if it has not responded */
 };
 
 struct probe_report {

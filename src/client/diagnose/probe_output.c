@@ -90,7 +90,7 @@ struct queue_counter {
     int64_t value;
 };
 
-/* False: it is another counter. */
+/* Returns false for any other counter. */
 static bool parse_queue_counter(const struct counter *c, struct queue_counter *ret)
 {
     static const char prefix[] = "lane.";

@@ -41,7 +41,7 @@ static int connect_with_timeout(const struct addrinfo *ai)
     return -1;
 }
 
-/* Likewise, for an address as text. */
+/* Resolves the address. Returns a connected descriptor, or -1. */
 static int connect_to_address(struct bytes address)
 {
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *found = NULL;

@@ -39,7 +39,7 @@ static bool host_ok(struct bytes text)
     return text.len > 0;
 }
 
-/* Splits HOST[:PORT]; port.len 0: none. An IPv6 host keeps no brackets. */
+/* Splits HOST[:PORT], and strips the brackets of an IPv6 host. *port is empty if there is none. */
 static bool split(struct bytes text, struct bytes *host, struct bytes *port)
 {
     const uint8_t *colon = memchr(text.data, ':', text.len);

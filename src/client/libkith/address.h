@@ -6,17 +6,16 @@
 enum { ADDRESS_BAD = 1 };
 
 /*
- * ipc://PATH, tcp://HOST:PORT and ws://... as they are; a PATH (with a slash) becomes ipc://PATH; HOST,
- * HOST:PORT, an IPv6 address with or without brackets becomes tcp://HOST:PORT with the default port where
- * there is none. Appends it. ADDRESS_BAD: none of these.
+ * Appends the endpoint. ipc:// and ws:// URIs are unchanged, and a path with a slash becomes ipc://PATH.
+ * [tcp://]HOST[:PORT] becomes tcp://HOST:PORT, with the default port if none is given. An IPv6 address may have
+ * brackets. Returns 0 or ADDRESS_BAD.
  */
 int address_uri(struct buf *out, struct bytes text);
 
 /* The path of an ipc:// endpoint, NUL-terminated within `uri`; NULL for another kind. */
 const char *address_ipc_path(const char *uri);
 
-/* False: the host in a tcp:// endpoint is a name that is not found from here. It takes as long as the system's resolver
- * does. */
+/* Returns false if the host name of a tcp:// endpoint does not resolve. Blocks in the system's resolver. */
 bool address_is_known(const char *uri);
 
 #endif

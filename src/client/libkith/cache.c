@@ -1,10 +1,10 @@
 /*
- * include/kith/cache.h. All that goes to redis goes over one connection, under a lock, and what redis says of changed
- * keys comes between its answers. So a value is put into the first tier before or after it was changed as redis saw
- * it, never the other way round. While nobody asks redis anything, whoever asks for a value looks at most once a
- * millisecond whether something was said, and makes sure that a redis that says nothing is still there.
- * A connection that is lost takes all of the first tier along: nobody would
- * tell what changes.
+ * Implements include/kith/cache.h with Redis client-side caching (CLIENT TRACKING).
+ *
+ * All Redis traffic uses one connection under a lock, and invalidations arrive in order with the responses. So the
+ * local tier sees fills and invalidations in the same order as Redis. Readers poll for invalidations at most once a
+ * millisecond, and ping a silent Redis. Losing the connection clears the local tier, because invalidations would be
+ * missed.
  */
 #include "kith/cache.h"
 
@@ -22,22 +22,22 @@
 #define TIMEOUT_MS 500
 #define WARM       "kith:warm"
 #define WARM_KEYS  1024
-#define WARM_BYTES 65536 /* of these keys */
-#define WARM_KEY   200   /* longer ones are left out */
+#define WARM_BYTES 65536 /* size limit of the hot key list */
+#define WARM_KEY   200   /* longer keys are omitted */
 #define LOOK_US    1000
 #define RETRY_US   1000000
-#define NOTE_US    60000000 /* which keys are hot */
+#define NOTE_US    60000000
 
-enum { ABSENT = -1, LOST = -2 }; /* the connection */
+enum { ABSENT = -1, LOST = -2 };
 
 struct kith_cache {
     struct kith_reader *reader;
     char *service, *password, *warm;
     struct tier *tier;
-    pthread_mutex_t lock; /* of what follows, but for what is atomic */
+    pthread_mutex_t lock; /* protects the fields below, except the atomic ones */
     struct resp redis;
     int64_t retry_us, note_us, heard_us;
-    int64_t looked_us; /* atomic */
+    int64_t looked_us; /* atomic, as are the fields below */
     uint64_t here, there, absent;
     int connected;
 };
@@ -70,7 +70,7 @@ static bool lost(struct kith_cache *c)
     return false;
 }
 
-/* An answer as a whole, but of a list only that it came. */
+/* Reads one complete response. The elements of a list are discarded. */
 static bool answer(struct kith_cache *c, struct resp_value *ret)
 {
     struct resp_value part;
@@ -110,14 +110,15 @@ static bool greet(struct kith_cache *c)
 
 /* ---- values ---- */
 
-/* The time first: what is said of a change between the two answers would be heard before the value is here. */
+/* PTTL goes first. Otherwise an invalidation between the two responses would be handled before the value is cached,
+ * and leave it stale. */
 static void ask(struct kith_cache *c, const void *key, size_t len)
 {
     resp_add(&c->redis, 2, (const void *[]){"PTTL", key}, (size_t[]){4, len});
     resp_add(&c->redis, 2, (const void *[]){"GET", key}, (size_t[]){3, len});
 }
 
-/* The answers to ask(). The value's length; ABSENT; LOST. */
+/* Reads the responses to queue_get(), and caches the value. Returns its length, ABSENT or DISCONNECTED. */
 static long take(struct kith_cache *c, const void *key, size_t len, void *out, size_t size)
 {
     struct resp_value ttl, value;
@@ -127,16 +128,17 @@ static long take(struct kith_cache *c, const void *key, size_t len, void *out, s
     if (value.kind != RESP_BYTES)
         return ABSENT;
     memcpy(out, value.bytes, value.len < size ? value.len : size);
-    if (ttl.kind == RESP_NUMBER && ttl.number != -2) /* it came in between: its time is not known */
+    /* -2: created after PTTL, so the TTL is unknown. */
+    if (ttl.kind == RESP_NUMBER && ttl.number != -2)
         tier_put(c->tier, tier_hash(c->tier, key, len), key, len, value.bytes, value.len,
                  ttl.number < 0 ? INT64_MAX : now_us() + ttl.number * 1000);
     return (long)value.len;
 }
 
-/* ---- what is hot ---- */
+/* ---- hot keys, for warming up ---- */
 
 struct notes {
-    char text[WARM_BYTES]; /* a byte with the length before each key */
+    char text[WARM_BYTES]; /* keys, each prefixed by a length byte */
     size_t len;
 };
 
@@ -171,7 +173,7 @@ static bool leave_notes(struct kith_cache *c)
     return ok;
 }
 
-/* All that others found hot, at once. */
+/* Prefetches the saved hot keys in one pipeline. */
 static bool warm_up(struct kith_cache *c)
 {
     struct resp_value found;
@@ -200,7 +202,7 @@ static bool warm_up(struct kith_cache *c)
     return ok;
 }
 
-/* There is a connection, perhaps a new one; else it is tried again later. */
+/* Connects if necessary, at most once per RETRY_US. */
 static bool connected(struct kith_cache *c)
 {
     struct kith_endpoint e;
@@ -218,7 +220,7 @@ static bool connected(struct kith_cache *c)
     return true;
 }
 
-/* Across a cut nobody tells of changes either. */
+/* Pings after a silence, since a partition would also suppress invalidations. */
 static bool still_answers(struct kith_cache *c, int64_t now)
 {
     struct resp_value pong;
@@ -229,7 +231,7 @@ static bool still_answers(struct kith_cache *c, int64_t now)
     return resp_send(&c->redis) && answer(c, &pong);
 }
 
-/* Whoever holds the lock hears what is said. */
+/* Skips the poll if the lock is taken, since its holder processes invalidations. */
 static void look(struct kith_cache *c, int64_t now)
 {
     if (now - __atomic_load_n(&c->looked_us, __ATOMIC_RELAXED) < LOOK_US ||
@@ -241,7 +243,7 @@ static void look(struct kith_cache *c, int64_t now)
     pthread_mutex_unlock(&c->lock);
 }
 
-/* ---- the calls ---- */
+/* ---- public API ---- */
 
 static char *copy_text(const char *text)
 {
@@ -324,7 +326,8 @@ long kith_cache_get(struct kith_cache *c, const void *key, size_t key_len, void 
     return ret;
 }
 
-/* What is changed here leaves the first tier: redis tells of changes only whoever has read a value since. */
+/* Drops the key locally instead of caching the new value: Redis sends invalidations only for keys read since their
+ * last change. */
 static int change(struct kith_cache *c, size_t n, const void *const *words, const size_t *lens)
 {
     struct resp_value done = {.kind = RESP_ERROR};

@@ -8,11 +8,11 @@
 
 #define LOCKS       64
 #define LINE        64 /* counters that share a cache line */
-#define ROWS        4  /* counters of a key */
-#define EACH        16 /* counters for an entry */
-#define HALVE_EVERY 4  /* counts, one counter */
+#define ROWS        4  /* counters per key */
+#define EACH        16
+#define HALVE_EVERY 4 /* one counter is halved per this many accesses */
 #define COUNT_MAX   255
-#define OVERHEAD    48 /* bytes of an entry beside key and value, the allocator's own included */
+#define OVERHEAD    48 /* bytes per entry besides key and value, including the allocator's */
 
 struct entry {
     uint64_t hash;
@@ -22,7 +22,7 @@ struct entry {
 };
 
 struct set {
-    uint16_t marks[TIER_WAYS]; /* of hashes, so that others' entries need not be looked at */
+    uint16_t marks[TIER_WAYS]; /* 16 bits of each hash, to avoid dereferencing other entries */
     struct entry *entries[TIER_WAYS];
 };
 
@@ -31,10 +31,10 @@ struct tier {
     uint64_t sets_n;
     uint8_t *counters;
     uint64_t lines_n;
-    uint64_t counts; /* tells which counter is halved next */
+    uint64_t counts; /* selects the next counter to halve */
     uint64_t seed;
     size_t bytes, bytes_max;
-    uint64_t hand; /* the set that is next to make room when there are too many bytes */
+    uint64_t hand; /* the next set to evict from when over bytes_max */
     uint32_t n;
     pthread_mutex_t locks[LOCKS];
 };
@@ -96,14 +96,14 @@ uint64_t tier_hash(const struct tier *t, const void *key, size_t len)
     return mix(mix(h, word), t->seed);
 }
 
-/* ---- how often keys are asked for ---- */
+/* ---- frequency estimates (count-min sketch) ---- */
 
 static uint8_t *line_of(const struct tier *t, uint64_t hash)
 {
     return t->counters + mix(hash, 1) % t->lines_n * LINE;
 }
 
-/* Which counters of its line are a key's own: six bits of the hash for each. */
+/* Each row uses six bits of the hash to select a counter in the key's line. */
 static unsigned place(uint64_t hash, int row)
 {
     return (unsigned)(hash >> (40 + 6 * row)) % LINE;
@@ -122,7 +122,8 @@ static unsigned estimate(const struct tier *t, uint64_t hash)
     return ret;
 }
 
-/* Threads may lose each other's counts: they are estimates. Only the lowest grow, so that others' keys add less. */
+/* Conservative update: only the lowest counters grow, which limits the error from collisions. Races may lose
+ * increments, which is acceptable for estimates. */
 static void count(struct tier *t, uint64_t hash)
 {
     uint8_t *line = line_of(t, hash);
@@ -206,7 +207,8 @@ long tier_get(struct tier *t, uint64_t hash, const void *key, size_t len, void *
     return ret;
 }
 
-/* A free place, or the one whose key is asked for least; -1: all are asked for more than this key. */
+/* Returns a free way, or else that of the least requested entry. Returns -1 if no entry is requested less than this
+ * key. */
 static int choose(struct tier *t, struct set *s, uint64_t hash)
 {
     unsigned least = estimate(t, hash);
@@ -225,7 +227,7 @@ static int choose(struct tier *t, struct set *s, uint64_t hash)
     return ret;
 }
 
-/* Set after set gives up the one that is asked for least. */
+/* Evicts the least requested entry of one set after another. */
 static void make_room(struct tier *t)
 {
     for (uint64_t tries = 0;
@@ -273,7 +275,7 @@ void tier_put(struct tier *t, uint64_t hash, const void *key, size_t len, const 
     pthread_mutex_t *lock;
 
     if (len + value_len > t->bytes_max / TIER_WAYS || len + value_len > UINT32_MAX / 2)
-        return; /* it would cost too many others */
+        return; /* it would evict too many entries */
     struct entry *e = make(hash, key, len, value, value_len, until_us);
 
     if (!e)
@@ -325,9 +327,9 @@ uint32_t tier_count(const struct tier *t)
     return __atomic_load_n(&t->n, __ATOMIC_RELAXED);
 }
 
-/* ---- the hottest ---- */
+/* ---- hottest keys ---- */
 
-/* How many have each estimate, then all from the one on at which there are enough. */
+/* The first pass builds a histogram of the estimates to find a threshold. The second visits the keys that reach it. */
 void tier_hottest(struct tier *t, uint32_t max,
                   void (*take)(void *arg, const void *key, size_t len), void *arg)
 {

@@ -17,22 +17,23 @@
 
 struct tier;
 
-struct tier *tier_new(uint32_t entries, size_t bytes); /* at most so many; NULL: no memory */
+/* The arguments are limits; NULL if out of memory. */
+struct tier *tier_new(uint32_t entries, size_t bytes);
 void tier_free(struct tier *t);
 
 uint64_t tier_hash(const struct tier *t, const void *key, size_t len);
 
-/* Copies up to `size` bytes of the value and returns its length; -1: it is not here. `until_us`: as in tier_put(). */
+/* Copies up to `size` bytes of the value, and returns its full length. Returns -1 if it is absent or has expired. */
 long tier_get(struct tier *t, uint64_t hash, const void *key, size_t len, void *out, size_t size,
               int64_t now_us);
-/* From until_us on it is not here; INT64_MAX: no such time. */
+/* The entry expires at `until_us`, or never for INT64_MAX. The admission policy may reject it. */
 void tier_put(struct tier *t, uint64_t hash, const void *key, size_t len, const void *value,
               size_t value_len, int64_t until_us);
 void tier_drop(struct tier *t, uint64_t hash, const void *key, size_t len);
 void tier_clear(struct tier *t);
 uint32_t tier_count(const struct tier *t);
 
-/* Calls `take` for up to `max` keys, about those that are asked for most. */
+/* Calls `visit` for up to `max` of the most requested keys, approximately, with a lock held. */
 void tier_hottest(struct tier *t, uint32_t max,
                   void (*take)(void *arg, const void *key, size_t len), void *arg);
 

@@ -1,6 +1,7 @@
 /*
- * A request goes out once and is waited for by its correlation number; later answers to earlier requests are
- * dropped. Before the first request a key says hello: a peer reads nothing else of a key that it does not know.
+ * The client protocol. A request is sent once, and its response is matched by correlation id; late responses to earlier
+ * requests are dropped. A client with a key first sends a hello, the only message that a peer accepts from an unknown
+ * key.
  */
 #include "kith/client.h"
 
@@ -23,18 +24,18 @@
 #include <unistd.h>
 
 #define OPEN_TIMEOUT_MS 5000
-#define HELLO_AGAIN     KITH_SEC /* hellos are read at a bounded rate, and may be lost on the way */
+#define HELLO_AGAIN     KITH_SEC /* peers rate-limit hellos, so one may be dropped */
 
 struct kith_client {
     struct buf uri;
     struct buf name; /* for messages; empty: the uri */
     struct link *link;
     bool wait;
-    struct envelope envelope; /* what all frames of ours have in common */
+    struct envelope envelope; /* template for outgoing frames */
     struct identity identity; /* zero without a key */
     struct bytes token;       /* in mem; empty: none */
     struct buf frame;         /* scratch */
-    struct arena mem;         /* of the identity */
+    struct arena mem;         /* holds the identity and the token */
     char *why;
     struct client_seen seen;
 };
@@ -64,7 +65,7 @@ static struct ulid fresh_id(void)
 
     clock_gettime(CLOCK_REALTIME, &now);
     while (getrandom(&id, sizeof(id), 0) != sizeof(id))
-        ; /* interrupted before the kernel has gathered any */
+        ; /* interrupted while waiting for entropy */
     int64_t ms = (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 
     for (int i = 0; i < 6; i++)
@@ -92,7 +93,7 @@ static enum kith_client_result find_address(struct kith_client *c,
     return 0;
 }
 
-/* A socket file tells more than libzmq would. */
+/* Checking the socket file gives a more specific error than libzmq would. */
 static enum kith_client_result check_socket_file(struct kith_client *c)
 {
     const char *path = address_ipc_path(buf_cstr(&c->uri));
@@ -145,7 +146,8 @@ static enum kith_client_result read_token(struct kith_client *c, const char *tex
     return failed(c, KITH_CLIENT_BAD_KEY, "%s", bearer_problem_text(BEARER_DAMAGED));
 }
 
-/* One of Kith's tokens says where it is of, and is shown by a key that is made for this connection. */
+/* A Kith token contains its cluster's ring public key, so the client can connect with a random key. Returns false
+ * for other tokens. */
 static bool borrow_key(struct kith_client *c)
 {
     struct bearer_place place;
@@ -204,7 +206,7 @@ static enum kith_client_result strange(struct kith_client *c)
                   c->token.len ? "a token must be created again" : "a key needs `kith key renew`");
 }
 
-/* In words, what stands between us and the peer; 0 while there is still hope. `final`: time is over. */
+/* Converts the link's state to an error, or returns 0 to keep waiting. `final` means that the deadline has passed. */
 static enum kith_client_result judge(struct kith_client *c, bool final)
 {
     switch (link_state(c->link)) {
@@ -232,7 +234,6 @@ static enum kith_client_result judge(struct kith_client *c, bool final)
                  : 0;
 }
 
-/* Waits until the connection is up. */
 static enum kith_client_result connect_by(struct kith_client *c, kith_time deadline_us)
 {
     struct bytes ignored;
@@ -269,13 +270,12 @@ static uint64_t send_frame(struct kith_client *c, enum wire_kind kind, struct by
     e.deadline_ms = (uint64_t)timeout_ms;
     buf_reset(&c->frame);
     frame_pack(&c->frame, &e, payload);
-    link_send(c->link, buf_bytes(&c->frame)); /* if it cannot, no answer comes */
+    link_send(c->link, buf_bytes(&c->frame)); /* a failure shows as a missing response */
     buf_deinit(&wrapped);
     return e.correlation;
 }
 
-/* The answer to this request, or with 0 any frame. KITH_CLIENT_TIMEOUT without words when there is none until
- * then. */
+/* Waits for the response with this correlation id, or for any frame if it is 0. A timeout sets no error message. */
 static enum kith_client_result await(struct kith_client *c, uint64_t correlation,
                                      kith_time until_us, struct frame *ret)
 {
@@ -334,7 +334,7 @@ static enum kith_client_result refused(struct kith_client *c, const struct frame
     return r;
 }
 
-/* Says hello until it is answered. */
+/* Repeats the hello until there is a response or the deadline passes. */
 static enum kith_client_result be_admitted(struct kith_client *c, kith_time deadline_us)
 {
     struct buf payload = {0};
@@ -470,7 +470,7 @@ enum kith_client_result kith_client_request(struct kith_client *c, uint16_t kind
 
     *ret = (struct kith_answer){0};
     if (!c->link)
-        return KITH_CLIENT_UNREACHABLE; /* opening failed, and said why */
+        return KITH_CLIENT_UNREACHABLE; /* the error from opening is still set */
     enum kith_client_result r = connect_by(c, deadline_us);
 
     if (r)
@@ -490,7 +490,7 @@ enum kith_client_result kith_client_send(struct kith_client *c, uint16_t kind, c
                                          size_t payload_len)
 {
     if (!c->link)
-        return KITH_CLIENT_UNREACHABLE; /* opening failed, and said why */
+        return KITH_CLIENT_UNREACHABLE; /* the error from opening is still set */
     send_frame(c, (enum wire_kind)kind, bytes_of(payload, payload_len), /* timeout_ms= */ 0);
     return KITH_CLIENT_OK;
 }

@@ -9,29 +9,29 @@
 #include "kith/client.h"
 
 enum client_stage {
-    CLIENT_NOWHERE,   /* nothing takes a connection there */
-    CLIENT_CONNECTED, /* something does, and shook no hands */
-    CLIENT_SHAKEN,    /* the handshake succeeded: with keys, it holds those of this cluster */
-    CLIENT_ANSWERED,  /* a frame came back: `peer` is known */
-    CLIENT_OPEN,      /* requests are taken */
+    CLIENT_NOWHERE,   /* nothing accepted the connection */
+    CLIENT_CONNECTED, /* connected, but no handshake has completed */
+    CLIENT_SHAKEN,    /* with keys, this proves that the peer has the cluster's ring key */
+    CLIENT_ANSWERED,  /* a frame arrived, so `peer` is valid */
+    CLIENT_OPEN,      /* ready for requests */
 };
 
 struct client_seen {
     enum client_stage stage;
     enum link_state state;
     struct link_story story;
-    struct envelope peer; /* of the last frame that came back */
-    int frame_problem;    /* FRAME_CLUSTER, FRAME_PROTO...: what was wrong with it */
+    struct envelope peer; /* envelope of the last received frame */
+    int frame_problem;    /* that frame's error, such as FRAME_CLUSTER or FRAME_PROTO */
 };
 
-/* kith_client_open(), but messages call the peer `name`, unless that is NULL. */
+/* Like kith_client_open(), but error messages use `name` for the peer unless it is NULL. */
 struct kith_client *client_open_named(const struct kith_client_options *options, const char *name,
                                       enum kith_client_result *ret);
-/* A handle that could not be opened, for this reason. */
+/* Creates an unconnected handle whose kith_client_why() is `why`. */
 struct kith_client *client_new_failed(const char *why);
 
 struct client_seen client_seen(const struct kith_client *client);
-/* Its requests belong to this trace from now on; zero: to none. */
+/* Sets the trace id of later requests. Zero clears it. */
 void client_trace(struct kith_client *client, const struct ulid *id);
 
 #endif

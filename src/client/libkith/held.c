@@ -8,22 +8,22 @@
 
 #define NONE UINT32_MAX
 
-struct counter { /* of the calls that are inside a mapping */
+struct counter { /* one shard of a mapping's reference count */
     _Alignas(64) uint32_t inside;
 };
 
 struct shared { /* wiped by fork() */
     struct counter counters[HELD_MAPS][HELD_SHARDS];
-    uint32_t replacing; /* somebody is at it */
+    uint32_t replacing; /* a try-lock for replace_mapping() */
 };
 
 struct held {
     char *path;
     struct shared *shared;
-    uint32_t current;      /* place of the mapping that is read; NONE: there is none */
-    int problem;           /* why */
-    int64_t look_at_us[2]; /* while the mapping is only old, and while it is retired */
-    bool taken[HELD_MAPS]; /* changed by whoever is replacing, as are the mappings */
+    uint32_t current;      /* slot of the current mapping, or NONE */
+    int problem;           /* why there is no mapping */
+    int64_t look_at_us[2]; /* indexed by whether the mapping is retired */
+    bool taken[HELD_MAPS]; /* this and `maps` are written only under `replacing` */
     struct lookup_map maps[HELD_MAPS];
 };
 
@@ -72,15 +72,15 @@ static bool in_use(const struct held *h, unsigned place)
     return false;
 }
 
-/* Removes mappings that nobody reads any more. Whoever counts himself in after this has looked sees that the
- * place is not the current one, and leaves without having read. */
+/* Unmaps old mappings without readers. A reader that increments a count after this check finds that the slot is not
+ * current, and retries without reading. */
 static void sweep(struct held *h)
 {
     for (unsigned i = 0; i < HELD_MAPS; i++) {
         if (!h->taken[i] || i == __atomic_load_n(&h->current, __ATOMIC_SEQ_CST) || in_use(h, i))
             continue;
-        h->taken[i] =
-            false; /* first: a fork() in between then leaks it, and does not unmap it twice */
+        /* Cleared first, so that a fork() in between leaks the mapping instead of unmapping it twice. */
+        h->taken[i] = false;
         lookup_map_close(&h->maps[i]);
     }
 }
@@ -94,7 +94,7 @@ static unsigned free_place(const struct held *h)
     return NONE;
 }
 
-/* False: it cannot be had now. */
+/* Returns false if no slot is free or the file cannot be mapped. */
 static bool map_anew(struct held *h)
 {
     struct lookup_map map;
@@ -114,7 +114,7 @@ static bool map_anew(struct held *h)
     return true;
 }
 
-/* Looks whether the path leads to another file, and takes that. Only one at a time, and nobody waits. */
+/* Switches to the file at the path if it is a new one. Returns immediately if another thread is doing so. */
 static void replace(struct held *h, bool retired, int64_t now_us)
 {
     if (__atomic_exchange_n(&h->shared->replacing, 1, __ATOMIC_ACQUIRE))
@@ -134,13 +134,13 @@ static void replace(struct held *h, bool retired, int64_t now_us)
 
 /* ---- calls ---- */
 
-/* Threads have their stacks apart. */
+/* Hashes a stack address, which differs between threads. */
 static unsigned shard_of(const void *on_stack)
 {
     return (unsigned)((((uintptr_t)on_stack >> 14) * UINT64_C(0x9e3779b97f4a7c15)) >> 60);
 }
 
-/* Counts the caller into the current mapping. False: there is none. */
+/* Takes a reference to the current mapping. Returns false if there is none. */
 static bool count_in(struct held *h, struct held_use *ret)
 {
     ret->shard = shard_of(ret) % HELD_SHARDS;

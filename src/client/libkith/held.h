@@ -1,18 +1,17 @@
 #ifndef KITH_CLIENT_HELD_H
 #define KITH_CLIENT_HELD_H
 /*
- * The lookup file that a handle has mapped, across its replacements: which generation a call reads, when the path is
- * checked again, and when a previous mapping can be removed. Needs only libc.
+ * Keeps the lookup file mapped across its replacements, without locks. Needs only libc.
  *
- * A call enters, reads, and leaves. Entering increments one of a few counters of the mapping, each in its own cache
- * line, so that threads do not contend. A mapping is removed when it is not the current one and all its counters are 0.
- * No call ever waits: if a mapping is still in use, or another thread is replacing one, the work is left to a later
- * call. There are HELD_MAPS slots; while all are in use, the current mapping stays.
+ * A call enters, reads, and leaves. Entering increments one of the mapping's sharded reference counts, each in its own
+ * cache line, so that threads do not contend. A mapping is removed when it is not the current one and all its counts
+ * are 0. No call ever waits: if a mapping is still in use, or another thread is replacing one, the work is left to a
+ * later call. While all MAPPER_SLOTS are in use, the current mapping stays.
  *
- * The path is checked again when the file is marked as retired, and while its age exceeds HELD_STALE_US (it may have
- * been removed). If that finds nothing new, the next check waits HELD_SOON_US or HELD_LOOK_US.
+ * The path is checked again when the file is marked as retired, and while its age exceeds MAPPER_STALE_US (it may have
+ * been removed). If there is no new file, the next check waits MAPPER_RETIRED_US or MAPPER_RECHECK_US respectively.
  *
- * In a child of fork() no call is in progress: the counters are in memory that the kernel wipes on fork.
+ * In a child of fork() no call is in progress, so the counts are in memory that the kernel wipes on fork.
  */
 #include "daemon/store/lookup_map.h"
 
@@ -20,26 +19,26 @@
 #define HELD_SHARDS   16
 #define HELD_STALE_US LOOKUP_FRESH_US
 #define HELD_LOOK_US  1000000
-#define HELD_SOON_US  10000 /* a retired one is about to be replaced */
+#define HELD_SOON_US  10000 /* short, since a retired file is about to be replaced */
 
 struct held;
 
-struct held *held_new(const char *path); /* NULL: no memory */
-void held_free(struct held *h);          /* nobody is inside */
+struct held *held_new(const char *path); /* NULL if out of memory */
+void held_free(struct held *h);          /* no call may be in progress */
 
-struct held_use { /* of one call */
+struct held_use { /* one call's reference to a mapping */
     const struct lookup_map *map;
     int64_t age_us;
     unsigned place, shard;
 };
 
-/* 0, and *ret is to be left again; or an enum lookup_problem: there is nothing to read. `hash` is of the name that is
- * going to be looked up (its slot begins to come meanwhile), or anything. */
+/* Returns 0 with a reference that must be passed to mapper_leave(), or an enum lookup_problem. `hash` only
+ * prefetches the slot of the name to be looked up, so any value is valid. */
 int held_enter(struct held *h, uint64_t hash, struct held_use *ret);
 void held_leave(struct held *h, const struct held_use *use);
 
-/* The next call looks at the path if the mapping is retired or old, however short ago that was done: whoever was
- * notified of a change that is in the file by now sees it. */
+/* Makes the next call check the path if the mapping is retired or stale, regardless of the last check. A caller that
+ * was notified of a change then sees it. */
 void held_look(struct held *h);
 
 #endif

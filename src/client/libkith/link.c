@@ -11,12 +11,12 @@
 #define RECONNECT_MS     50
 #define RECONNECT_MAX_MS 1000
 #define CONNECT_MS       3000
-/* The events that tell how far the connection is. */
+/* The monitor events that determine the link's state. */
 #define EVENTS                                                                                     \
     (ZMQ_EVENT_CONNECTED | ZMQ_EVENT_CONNECT_RETRIED | ZMQ_EVENT_DISCONNECTED |                    \
      ZMQ_EVENT_HANDSHAKE_SUCCEEDED | ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL |                        \
      ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL | ZMQ_EVENT_HANDSHAKE_FAILED_AUTH)
-#define MONITOR "inproc://monitor" /* in a context of its own */
+#define MONITOR "inproc://monitor" /* unique, since each link has its own context */
 
 struct link {
     void *ctx, *socket, *monitor;
@@ -24,7 +24,7 @@ struct link {
     enum link_state state;
     struct link_story story;
     bool websocket;
-    bool greeted; /* the WebSocket handshake is over, that of ZeroMQ is not */
+    bool greeted; /* the WebSocket handshake is done, and ZeroMQ's is pending */
 };
 
 kith_time link_now(void)
@@ -35,7 +35,7 @@ kith_time link_now(void)
     return (kith_time)ts.tv_sec * KITH_SEC + ts.tv_nsec / 1000;
 }
 
-/* ---- life ---- */
+/* ---- setup and teardown ---- */
 
 static void set_int(struct link *l, int option, int value)
 {
@@ -66,8 +66,8 @@ static void set_options(struct link *l, const struct link_keys *keys)
     set_key(l, ZMQ_CURVE_SERVERKEY, &keys->ring_public);
 }
 
-/* The other end of the socket's monitor. Without a bound: libzmq's thread waits for a place for the next event,
- * with a lock that link_close() needs. */
+/* The monitor's queue must be unbounded. If it were full, libzmq's I/O thread would block while holding a lock that
+ * link_close() needs. */
 static void watch(struct link *l)
 {
     const int unbounded = 0;
@@ -114,7 +114,7 @@ bool link_send(struct link *l, struct bytes frame)
     return zmq_send(l->socket, frame.data, frame.len, ZMQ_DONTWAIT) >= 0;
 }
 
-/* ---- what the monitor tells ---- */
+/* ---- monitor events ---- */
 
 static enum link_state state_after(enum link_state before, uint16_t event)
 {
@@ -139,7 +139,7 @@ static void note_failure(struct link_story *s, uint32_t code)
         s->not_zeromq = true;
 }
 
-/* libzmq 4.3.4 tells of a WebSocket's own handshake as it does of ZeroMQ's, which comes after it. */
+/* libzmq 4.3.4 reports the WebSocket handshake with the same event as the ZeroMQ handshake that follows. */
 static bool is_greeting(struct link *l, uint16_t event)
 {
     bool greeting = l->websocket && !l->greeted && event == ZMQ_EVENT_HANDSHAKE_SUCCEEDED;
@@ -158,7 +158,7 @@ static void take_event(struct link *l, uint16_t event, uint32_t value)
         l->state = state_after(l->state, event);
 }
 
-/* A message into *first, what follows its first part thrown away. Returns how many parts; 0: there is none. */
+/* Receives a message, and keeps only its first part. Returns the number of parts, or 0 if there is no message. */
 static int receive(void *socket, zmq_msg_t *first)
 {
     int parts = 0;
@@ -195,7 +195,7 @@ static bool read_event(struct link *l)
     return l->state != before;
 }
 
-/* The next message of one part; others are none of ours. */
+/* Kith's messages have one part. Others are dropped. */
 static bool read_frame(struct link *l, struct bytes *ret)
 {
     if (receive(l->socket, &l->frame) != 1)
@@ -212,7 +212,7 @@ enum link_result link_wait(struct link *l, kith_time deadline_us, struct bytes *
         kith_time left_us = deadline_us - link_now();
         int r = zmq_poll(items, 2, left_us > 0 ? (long)((left_us + 999) / 1000) : 0);
 
-        /* Frames first: an answer that came before the connection broke is an answer. */
+        /* Frames first, so that a response that arrived before a disconnect is delivered. */
         if (r > 0 && items[0].revents && read_frame(l, ret))
             return LINK_FRAME;
         if (r > 0 && items[1].revents && read_event(l))

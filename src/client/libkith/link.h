@@ -11,10 +11,10 @@ struct link;
 
 enum link_state {
     LINK_TRYING,  /* not connected yet */
-    LINK_REFUSED, /* the last attempt found nobody; tried again all the time */
-    LINK_STRANGE, /* somebody is there, the handshake failed: other keys, or no peer at all */
+    LINK_REFUSED, /* the connection attempt failed; retrying */
+    LINK_STRANGE, /* wrong keys, or not a Kith daemon */
     LINK_UP,
-    LINK_LOST, /* was up once, is not now; tried again */
+    LINK_LOST, /* disconnected after being up; retrying */
 };
 
 struct link_keys { /* NULL for ipc and insecure */
@@ -22,11 +22,11 @@ struct link_keys { /* NULL for ipc and insecure */
     struct key32 ring_public;
 };
 
-/* Never NULL; connects in the background. NULL when the endpoint is none that can be connected to. */
+/* Connects in the background. Returns NULL if libzmq rejects the endpoint. */
 struct link *link_open(const char *uri, const struct link_keys *keys);
 void link_close(struct link *l);
 
-/* False: its queue is full, or it is not up. */
+/* Returns false if the send queue is full or the link is not up. */
 bool link_send(struct link *l, struct bytes frame);
 
 enum link_result { LINK_FRAME, LINK_CHANGED, LINK_TIMEOUT };
@@ -35,11 +35,11 @@ enum link_result { LINK_FRAME, LINK_CHANGED, LINK_TIMEOUT };
 enum link_result link_wait(struct link *l, kith_time deadline_us, struct bytes *ret);
 enum link_state link_state(const struct link *l);
 
-/* What became of the attempts so far, for those who have to tell what is wrong. */
+/* The outcomes of the connection attempts so far, for diagnostics. */
 struct link_story {
-    bool connected;  /* the other end took a connection, whatever came of it */
+    bool connected;  /* the other end accepted a connection at least once */
     bool mechanism;  /* a handshake failed since one side uses keys and the other does not */
-    bool not_zeromq; /* a handshake failed since what answers speaks something else */
+    bool not_zeromq; /* a handshake failed since the other end uses another protocol */
 };
 struct link_story link_story(const struct link *l);
 

@@ -1,6 +1,6 @@
 /*
- * libkith's lookups: calls of include/kith/kith.h on the mapped file. All that is copied out of a row is
- * copied again when the row turns out to have changed meanwhile.
+ * libkith's lookups: the calls of include/kith/kith.h on the mapped file. As with a seqlock, a row is copied again if
+ * it changed during the copy.
  */
 #include "kith/kith.h"
 
@@ -17,15 +17,14 @@
 #include <time.h>
 #include <unistd.h>
 
-#define SLEEP_MAX_MS                                                                               \
-    1000             /* then looks by itself: a wake-up that gets lost costs no more than this */
-#define RETRY_MS  50 /* while there is no file */
-#define MS_PER_S  1000
-#define NS_PER_MS 1000000
+#define SLEEP_MAX_MS 1000 /* Bounds the delay that a lost wake-up can cause. */
+#define RETRY_MS     50   /* while there is no file */
+#define MS_PER_S     1000
+#define NS_PER_MS    1000000
 
 /* ---- one service ---- */
 
-/* How many there are, or KITH_TORN: the row is a mixture, or damaged. */
+/* Returns the number of matching endpoints, which may exceed `max`, or KITH_TORN if the row is inconsistent. */
 static int copy_endpoints(const struct lookup_row_ref *row, const struct kith_filter *filter,
                           struct kith_endpoint *out, size_t max)
 {
@@ -80,7 +79,7 @@ int kith_lookup(struct kith_reader *k, const char *service, const struct kith_fi
 
 /* ---- all services ---- */
 
-/* The service of a slot. 0, LOOKUP_NONE: none; LOOKUP_TORN. */
+/* Reads the service in a hash table slot. Returns 0, LOOKUP_NONE if it has none, or LOOKUP_TORN. */
 static int read_slot(const struct lookup_map *map, uint64_t i, struct kith_service *ret)
 {
     struct lookup_row_ref row;
@@ -128,7 +127,7 @@ static int64_t now_ms(void)
     return (int64_t)now.tv_sec * MS_PER_S + now.tv_nsec / NS_PER_MS;
 }
 
-/* 0 for one that is not there. */
+/* *ret is 0 for an absent service. */
 static int index_of(const struct lookup_map *map, const struct lookup_name *name, uint64_t *ret)
 {
     struct lookup_row_ref row;
@@ -146,8 +145,8 @@ static struct timespec span(int64_t ms)
     return (struct timespec){.tv_sec = ms / MS_PER_S, .tv_nsec = ms % MS_PER_S * NS_PER_MS};
 }
 
-/* FUTEX_WAIT reads only, so the kernel takes a word of a read-only shared mapping; what wakes it is the file, in
- * whichever process and namespace. */
+/* FUTEX_WAIT only reads, so it works on a read-only shared mapping. The futex is keyed by the file, so wake-ups
+ * cross processes and namespaces. */
 static void sleep_on(const uint64_t *word, uint64_t value, int64_t ms)
 {
     const uint32_t *half = (const uint32_t *)word + (__BYTE_ORDER == __BIG_ENDIAN);
@@ -155,10 +154,10 @@ static void sleep_on(const uint64_t *word, uint64_t value, int64_t ms)
 
     if (syscall(SYS_futex, half, FUTEX_WAIT, (uint32_t)value, &time, NULL, 0) < 0 &&
         errno != EAGAIN && errno != EINTR && errno != ETIMEDOUT)
-        nanosleep(&time, NULL); /* a system without it: look again after a while */
+        nanosleep(&time, NULL); /* no futex support: fall back to polling */
 }
 
-/* Looks once; sleeps up to `ms` when nothing is new. 0, KITH_TIMED_OUT, or another kith_error. */
+/* Checks once, and sleeps up to `ms` if nothing has changed. Returns 0, KITH_TIMED_OUT, or another kith_error. */
 static int watch_once(struct kith_reader *k, const struct lookup_name *name, uint64_t *index,
                       int64_t ms)
 {
@@ -168,14 +167,14 @@ static int watch_once(struct kith_reader *k, const struct lookup_name *name, uin
 
     if (problem)
         return reader_error(problem);
-    /* The word first: what changes after it has been read, ends the sleep. */
+    /* Read the futex word first, so that any later change ends the sleep. */
     const uint64_t *word = lookup_watch_word(use.map, name);
     uint64_t value = lookup_get_acquire(word);
     int error = index_of(use.map, name, &now);
 
     if (!error && now == *index) {
         error = KITH_TIMED_OUT;
-        /* A retired file gets no more changes; where the new one is not to be had yet, it soon is. */
+        /* A retired file gets no more wake-ups, so poll for its replacement. */
         sleep_on(word, value, ms > RETRY_MS && lookup_map_retired(use.map) ? RETRY_MS : ms);
     } else if (!error) {
         *index = now;

@@ -1,5 +1,5 @@
 /*
- * libkith's choice of an endpoint: src/core/balance on the rows of the lookup file.
+ * libkith's client-side load balancing: applies src/core/balance to the rows of the lookup file.
  */
 #include "client/libkith/reader.h"
 #include "core/balance/budget.h"
@@ -12,20 +12,21 @@
 #define TRIES_MAX (sizeof(((struct kith_call *)NULL)->tried) / sizeof(uint64_t))
 #define US_PER_MS 1000
 
-struct request { /* what is asked of each endpoint */
+struct request { /* the inputs for scoring endpoints */
     const struct ledger *ledger;
     struct lookup_row_ref row;
     const struct kith_filter *filter;
     const struct kith_call *call;
     uint64_t key;
     uint32_t now_ms;
-    bool again; /* also what was tried */
+    bool again; /* also consider endpoints that this call has tried */
     bool torn;
 };
 
-/* ---- what this process knows ---- */
+/* ---- per-process endpoint statistics ---- */
 
-/* It is wiped in a child of fork(), which has none of its parent's requests in hand. NULL: no memory. */
+/* Allocates the statistics on first use; NULL if out of memory. They are wiped in a child of fork(), which has none
+ * of its parent's requests in flight. */
 static struct ledger *ledger_of(struct kith_reader *k)
 {
     struct ledger *l = __atomic_load_n(&k->ledger, __ATOMIC_ACQUIRE), *none = NULL;
@@ -44,7 +45,7 @@ static struct ledger *ledger_of(struct kith_reader *k)
     return none;
 }
 
-/* The instance and its port, in 64 bits. */
+/* Hashes the two halves of an instance id and a port to a nonzero id. */
 static uint64_t name_by(uint64_t half, uint64_t other, uint16_t port)
 {
     return ((half ^ port) * UINT64_C(0x9e3779b97f4a7c15) ^ other) | 1;
@@ -89,12 +90,13 @@ static struct draw_offer ask(void *ctx, uint32_t i)
         return refused;
     struct ledger_view view = ledger_look(r->ledger, endpoint, r->now_ms, e.weight);
 
-    if (r->key && view.cost != UINT64_MAX) /* the highest claim is the lowest cost */
+    if (r->key && view.cost != UINT64_MAX) /* the highest rendezvous score gets the lowest cost */
         view.cost = UINT64_MAX - 1 - (draw_claim(r->key, endpoint, e.weight) >> 1);
     return (struct draw_offer){.cost = view.cost, .out = view.out};
 }
 
-/* The same for a first request that takes any endpoint, as most do: of each no more is read than that needs. */
+/* The fast path of score_endpoint() for the common case, a first attempt without a filter. Reads only the words that
+ * it needs. */
 static struct draw_offer ask_any(void *ctx, uint32_t i)
 {
     const struct request *r = ctx;
@@ -108,7 +110,7 @@ static struct draw_offer ask_any(void *ctx, uint32_t i)
     return (struct draw_offer){.cost = view.cost, .out = view.out};
 }
 
-/* The one with the highest claim to the key of all, however many there are. */
+/* Rendezvous hashing over all endpoints, preferring those that are not ejected. */
 static uint32_t by_key(struct request *r)
 {
     struct draw_offer best = {.cost = UINT64_MAX, .out = true};
@@ -126,7 +128,7 @@ static uint32_t by_key(struct request *r)
     return ret;
 }
 
-/* How many there are, 0, or KITH_TORN. */
+/* Returns the row's endpoint count, 0 if none is eligible, or KITH_TORN. */
 static int choose(struct request *r, struct rng *rng, struct kith_endpoint *ret)
 {
     struct lookup_endpoint_ref e;
@@ -152,7 +154,7 @@ static int read_row(const struct lookup_map *map, const struct lookup_name *name
         r->torn = false;
         r->again = false;
         count = r->row.gone ? KITH_UNKNOWN : choose(r, rng, ret);
-        if (count == 0 && r->call->tries) { /* all were tried: the best of them again */
+        if (count == 0 && r->call->tries) { /* all were tried, so reuse the best */
             r->again = true;
             count = choose(r, rng, ret);
         }
@@ -164,7 +166,7 @@ static void seed(struct rng *rng, int64_t now_us)
 {
     static _Thread_local uint64_t turn;
 
-    /* The clock, so that a child of fork() goes another way than its parent; the place, for threads. */
+    /* The clock separates a forked child from its parent, and the address separates threads. */
     rng_seed(rng,
              (uint64_t)now_us ^ (uintptr_t)&turn << 16 ^ ++turn * UINT64_C(0x9e3779b97f4a7c15));
 }
@@ -244,6 +246,6 @@ int kith_retry(struct kith_reader *k, const char *service, const struct kith_fil
     if (call->tries < TRIES_MAX && ledger_retry(l, name.hash, (uint32_t)(now_us / US_PER_MS)))
         count = send_to_one(k, l, service, filter, call, now_us);
     if (count <= 0)
-        call->tries = 0; /* it is ended, and kith_done() does not end it once more */
+        call->tries = 0; /* already finished, so a later kith_done() does nothing */
     return count;
 }

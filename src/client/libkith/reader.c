@@ -20,7 +20,7 @@ struct kith_reader *kith_open(const char *folder)
         free(k);
         return NULL;
     }
-    (void)kith_problem(k); /* maps it now, and not in the first lookup */
+    (void)kith_problem(k); /* map the file now rather than in the first lookup */
     return k;
 }
 

@@ -18,7 +18,7 @@ struct kith_reader {
     struct ledger *ledger; /* NULL until kith_pick() */
 };
 
-int reader_error(int problem); /* of an enum lookup_problem, a kith_error */
+int reader_error(int problem); /* converts an enum lookup_problem to a kith_error */
 
 static inline struct lookup_name reader_name(const char *space, const char *service)
 {

@@ -13,7 +13,7 @@
 
 #define ROOM     4096
 #define LINE_MAX 65536
-#define BODY_MAX (INT64_C(512) << 20) /* as redis bounds it */
+#define BODY_MAX (INT64_C(512) << 20) /* Redis's own limit */
 
 void resp_close(struct resp *r)
 {
@@ -96,7 +96,7 @@ bool resp_open(struct resp *r, const char *addr, uint16_t port)
     return ok;
 }
 
-/* ---- saying ---- */
+/* ---- sending ---- */
 
 static bool add(struct resp *r, const void *data, size_t len)
 {
@@ -134,9 +134,9 @@ bool resp_send(struct resp *r)
     return r->fd >= 0;
 }
 
-/* ---- hearing ---- */
+/* ---- receiving ---- */
 
-/* So many bytes from in_at on, which may move. */
+/* Reads until `len` bytes are buffered at in_at. May move the buffered data. */
 static bool need(struct resp *r, size_t len)
 {
     if (r->in_at && r->in_len - r->in_at < len) {
@@ -158,7 +158,7 @@ static bool need(struct resp *r, size_t len)
     return true;
 }
 
-/* A type, what stands behind it, and the end of the line. */
+/* Buffers one line: a type byte, its content and CRLF. */
 static bool read_line(struct resp *r, size_t *ret_len)
 {
     for (size_t len = 2;; len++) {
@@ -173,7 +173,7 @@ static bool read_line(struct resp *r, size_t *ret_len)
 
 static bool read_body(struct resp *r, struct resp_value *ret)
 {
-    if (ret->number < 0) /* as RESP2 says that there is none */
+    if (ret->number < 0) /* RESP2's null */
         return true;
     if (ret->number > BODY_MAX || !need(r, (size_t)ret->number + 2))
         return fail(r);
@@ -194,7 +194,7 @@ static bool read_value(struct resp *r, struct resp_value *ret, bool *ret_pushed)
         return false;
     const char *line = r->in + r->in_at;
 
-    ret->number = strtoll(line + 1, NULL, 10); /* which ends at \r */
+    ret->number = strtoll(line + 1, NULL, 10); /* stops at the CR */
     r->in_at += len;
     switch (*line) {
     case '$':
@@ -204,7 +204,7 @@ static bool read_value(struct resp *r, struct resp_value *ret, bool *ret_pushed)
         *ret_pushed = true;
         ret->kind = RESP_LIST;
         return true;
-    case '%': /* keys and values */
+    case '%': /* a map */
         ret->number *= 2;
         ret->kind = RESP_LIST;
         return true;
@@ -217,7 +217,7 @@ static bool read_value(struct resp *r, struct resp_value *ret, bool *ret_pushed)
         return true;
     case '_':
         return true;
-    default: /* short texts, numbers of other kinds, errors */
+    default: /* simple strings, other numeric types and errors */
         ret->kind = *line == '-' ? RESP_ERROR : RESP_BYTES;
         ret->bytes = line + 1;
         ret->len = len - 3;
@@ -225,7 +225,7 @@ static bool read_value(struct resp *r, struct resp_value *ret, bool *ret_pushed)
     }
 }
 
-/* >2, "invalidate", a list of keys or nothing; others are passed over. */
+/* Handles a push of "invalidate" followed by a list of keys or null. Skips other pushes. */
 static bool take_push(struct resp *r, int64_t parts)
 {
     struct resp_value v;
@@ -266,7 +266,7 @@ bool resp_look(struct resp *r)
         if (!read_value(r, &v, &pushed))
             return false;
         if (!pushed || !take_push(r, v.number))
-            return fail(r); /* an answer to nothing */
+            return fail(r); /* an unsolicited response */
     }
     return r->fd >= 0;
 }

@@ -19,8 +19,8 @@ struct resp {
 
 struct resp_value {
     enum { RESP_NONE, RESP_NUMBER, RESP_BYTES, RESP_ERROR, RESP_LIST } kind;
-    int64_t number;    /* RESP_LIST: of what follows */
-    const char *bytes; /* until the next call; also what is wrong */
+    int64_t number;    /* for RESP_LIST, the number of elements that follow */
+    const char *bytes; /* the value or error text; valid until the next call */
     size_t len;
 };
 
@@ -28,14 +28,15 @@ bool resp_open(struct resp *r, const char *addr, uint16_t port);
 void resp_close(struct resp *r);
 void resp_free(struct resp *r);
 
-/* Adds a command of n words, then sends all that were added. */
+/* resp_add() queues a command of `n` words, and resp_send() sends all queued commands. */
 void resp_add(struct resp *r, size_t n, const void *const *words, const size_t *lens);
 bool resp_send(struct resp *r);
 
-/* The next answer, or part of one that is a list. False: none in time, or the connection is lost. */
+/* Reads the next response or list element. Returns false on a timeout or a lost connection. */
 bool resp_next(struct resp *r, struct resp_value *ret);
 
-/* Handles what has been pushed, and waits for nothing. No answer may be due. False: the connection is lost. */
+/* Handles the push messages that have arrived. No response may be outstanding. Returns false if the connection is
+ * lost. */
 bool resp_look(struct resp *r);
 
 #endif

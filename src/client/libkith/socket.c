@@ -1,11 +1,11 @@
 /*
- * include/kith/socket.h. A ZeroMQ socket belongs to one thread, which may wait in it for ever: so what is connected
- * to the network is another one, in a thread that looks at the lookup file in between. Both are joined within the
- * process:
+ * Implements include/kith/socket.h. A ZeroMQ socket belongs to one thread, which may block in it indefinitely. So the
+ * network socket is a separate one, owned by a relay thread that also polls the lookup file. The two are linked over
+ * inproc:
  *
- *     the application's DEALER -- ROUTER [thread] socket of the type that was asked for -- instances
+ *     application's DEALER -- ROUTER [thread] socket of the requested type -- instances
  *
- * By the ROUTER the thread learns that the application has closed its end: there is nobody any more by that name.
+ * The thread detects that the application has closed its socket when the ROUTER can no longer route to it.
  */
 #include "kith/socket.h"
 
@@ -22,17 +22,17 @@
 
 #define ENDPOINTS 64
 #define TICK_MS   100
-#define LEAVES_MS 500   /* an instance that is about to end still answers for a second */
-#define ANSWER_MS 30000 /* so long one that owes an answer is not left */
-#define LINGER_MS 5000  /* for what was sent before the socket was closed */
+#define LEAVES_MS 500   /* a stopping instance still serves for a second */
+#define ANSWER_MS 30000 /* an outstanding request delays disconnects this long */
+#define LINGER_MS 5000  /* for messages sent before the socket was closed */
 #define NAME      "app"
 
 struct way {
     char uri[KITH_ADDR_SIZE + 24];
-    int64_t gone_ms; /* since when lookups do not have it; 0: they do */
+    int64_t gone_ms; /* when it vanished from lookups; 0 while listed */
 };
 
-struct held { /* the first part of a message that could not go on */
+struct held { /* the first part of a message that could not be forwarded yet */
     bool is;
     zmq_msg_t part;
 };
@@ -47,8 +47,8 @@ struct relay {
     void *app, *net; /* the two sockets of the thread */
     struct way ways[ENDPOINTS];
     int ways_n;
-    int64_t looked_ms, asked_ms; /* asked: a request is not answered; else 0 */
-    bool ended, begun;           /* begun: a message to the application, by its name */
+    int64_t looked_ms, asked_ms; /* request_ms is 0 unless a REQ request is outstanding */
+    bool ended, begun; /* id_sent: the routing id of the next message to the application */
     struct held to_net, to_app;
 };
 
@@ -65,7 +65,7 @@ static void set(void *socket, int option, int value)
     zmq_setsockopt(socket, option, &value, sizeof(value));
 }
 
-/* ---- whom it is connected to ---- */
+/* ---- upstream connections ---- */
 
 static bool open_net(struct relay *r)
 {
@@ -73,9 +73,9 @@ static bool open_net(struct relay *r)
 
     if (!fresh)
         return false;
-    set(fresh, ZMQ_IMMEDIATE_, 1); /* nothing waits for an instance that is not there */
+    set(fresh, ZMQ_IMMEDIATE_, 1); /* queue nothing for unconnected instances */
     set(fresh, ZMQ_LINGER_, LINGER_MS);
-    if (r->type == ZMQ_REQ_) { /* a request may follow one that was not answered */
+    if (r->type == ZMQ_REQ_) { /* allow a new request after one without a response */
         set(fresh, ZMQ_REQ_CORRELATE_, 1);
         set(fresh, ZMQ_REQ_RELAXED_, 1);
     }
@@ -120,7 +120,7 @@ static void add(struct relay *r, const struct way *w)
         r->ways[r->ways_n++] = *w;
 }
 
-/* What lookups have now. When they cannot be made all stays as it is. */
+/* Syncs the connections with the lookup file. If the file cannot be read, nothing changes. */
 static void follow(struct relay *r, int64_t now)
 {
     struct kith_endpoint found[ENDPOINTS];
@@ -145,8 +145,7 @@ static void follow(struct relay *r, int64_t now)
             continue;
         if (r->type != ZMQ_PAIR_)
             zmq_disconnect(r->net, r->ways[i].uri);
-        else if (!open_net(
-                     r)) /* it would refuse the next one as long as it has to do with the last */
+        else if (!open_net(r)) /* a PAIR socket refuses a new peer while attached to the old one */
             return;
         r->ways[i] = r->ways[--r->ways_n];
     }
@@ -166,7 +165,8 @@ static int events(void *socket)
     return zmq_getsockopt(socket, ZMQ_EVENTS_, &ret, &len) ? -1 : ret;
 }
 
-/* All parts of a message, as they are. False: the first is held, since whoever was to get it has just gone. */
+/* Forwards all parts of a message. Returns false, and keeps the first part in *h, if the send would block because
+ * the recipient has just gone. */
 static bool pass(struct held *h, void *from, void *to)
 {
     int more = 1;
@@ -182,7 +182,8 @@ static bool pass(struct held *h, void *from, void *to)
             h->is = zmq_errno() == EAGAIN;
             if (h->is)
                 return false;
-            zmq_msg_close(&h->part); /* it does not fit the type: an answer that nobody asked for */
+            /* Invalid for the socket type, such as a reply without a request. */
+            zmq_msg_close(&h->part);
         }
         h->is = false;
     }
@@ -198,7 +199,8 @@ static void to_net(struct relay *r)
         zmq_msg_recv(&name, r->app, 0);
         zmq_msg_close(&name);
     }
-    if (r->asked_ms) { /* it has given up the last request: those that are gone need not answer */
+    /* The previous request was abandoned, so removed instances can be disconnected. */
+    if (r->asked_ms) {
         r->asked_ms = 0;
         follow(r, now_ms());
     }
@@ -206,7 +208,7 @@ static void to_net(struct relay *r)
         r->asked_ms = now_ms();
 }
 
-/* Whether a message to the application may go on. There may be nobody of its name any more: it has closed its end. */
+/* Starts a message to the application. Sets `ended` if the application has closed its socket. */
 static bool begin(struct relay *r)
 {
     if (!r->begun)
@@ -226,13 +228,13 @@ static void to_app(struct relay *r)
     r->asked_ms = 0;
 }
 
-/* Passes on what may pass now, else waits for what is missing to that. */
+/* Forwards one message if possible, or else polls for up to TICK_MS. */
 static void turn(struct relay *r)
 {
     int app = events(r->app), net = events(r->net);
 
     if (app < 0 || net < 0) {
-        r->ended = true; /* the context ends */
+        r->ended = true; /* the context is terminating */
         return;
     }
     bool out = r->to_net.is || app & ZMQ_POLLIN_, in = r->to_app.is || net & ZMQ_POLLIN_;
@@ -252,7 +254,8 @@ static void turn(struct relay *r)
     }
 }
 
-/* Nothing can be written to the application: it has closed its end, or has not read for long. begin() tells. */
+/* If the application's socket is not writable, it is closed or its queue is full. send_routing_id() distinguishes
+ * the two. */
 static void look_for_end(struct relay *r)
 {
     int app = r->to_net.is ? -1 : events(r->app);
@@ -295,7 +298,7 @@ static void *run(void *arg)
 
 /* ---- opening ---- */
 
-/* The application's end; NULL: errno. */
+/* Returns the application's socket, or NULL with errno set. */
 static void *join(struct relay *r, void *context)
 {
     void *ret = zmq_socket(context, ZMQ_DEALER_);
