@@ -20,7 +20,7 @@
 
 /* ---- names ---- */
 
-/* artifact:SUM:URL */
+/* A reference has the form artifact:CHECKSUM:URL. */
 static struct bytes sum_of(struct bytes reference)
 {
     return bytes_of(reference.data + strlen(IMAGES_ARTIFACT), IMAGES_SUM_DIGITS);
@@ -32,7 +32,7 @@ static struct bytes url_of(struct bytes reference)
     return bytes_of(reference.data + begin, reference.len - begin);
 }
 
-/* The last name of its path. */
+/* Returns the last segment of the URL's path, or "artifact" if that is not a valid file name. */
 static const char *name_of(struct fetch *f, struct bytes url)
 {
     char *text = arena_str(&f->mem, url);
@@ -51,7 +51,7 @@ static bool ends(const char *name, const char *const *endings)
     return false;
 }
 
-/* ---- getting it ---- */
+/* ---- download ---- */
 
 static int judge(CURLcode code, long status)
 {
@@ -77,8 +77,8 @@ static int judge(CURLcode code, long status)
 }
 
 struct confinement {
-    uint32_t mark;                  /* 0: the service is not confined */
-    char refused[INET6_ADDRSTRLEN]; /* the last address that it was not connected to */
+    uint32_t mark;                  /* SO_MARK for the firewall; 0 if the service is not confined */
+    char refused[INET6_ADDRSTRLEN]; /* the last address that was blocked */
 };
 
 /* A proxy may run on this host. The variables are those of libcurl-env(3). */
@@ -100,7 +100,7 @@ static bool may_connect(struct confinement *c, const struct curl_sockaddr *to)
     if (getnameinfo(&to->addr, to->addrlen, host, sizeof host, port, sizeof port,
                     NI_NUMERICHOST | NI_NUMERICSERV) != 0)
         return false;
-    host[strcspn(host, "%")] = '\0'; /* the zone */
+    host[strcspn(host, "%")] = '\0'; /* strip the IPv6 zone */
     enum ipaddr_scope scope = ipaddr_scope(bytes_str(host));
     if (scope == IPADDR_PUBLIC || scope == IPADDR_PRIVATE ||
         (scope == IPADDR_LOOPBACK && is_proxy_port(port)))
@@ -109,8 +109,8 @@ static bool may_connect(struct confinement *c, const struct curl_sockaddr *to)
     return false;
 }
 
-/* Decides by the address that is connected to, so a DNS name or a redirect changes nothing. The firewall keeps a
- * marked socket out of other teams' private networks. */
+/* Checks the resolved address, so that a DNS name or a redirect cannot bypass the check. The firewall keeps a marked
+ * socket out of other teams' private networks. */
 static curl_socket_t open_socket(void *arg, curlsocktype purpose, struct curl_sockaddr *to)
 {
     struct confinement *c = arg;
@@ -131,7 +131,7 @@ static void bypass_proxy_for_loopback(const struct curl_calls *c, CURL *easy)
 {
     const char *own = getenv("no_proxy") != NULL ? getenv("no_proxy") : getenv("NO_PROXY");
     struct arena mem = {0};
-    if (own == NULL || strcmp(own, "*") != 0) /* the wildcard counts only alone */
+    if (own == NULL || strcmp(own, "*") != 0) /* "*" only works as the whole value */
         c->easy_setopt(easy, CURLOPT_NOPROXY,
                        arena_printf(&mem, "127.0.0.0/8,%s", own != NULL ? own : ""));
     arena_deinit(&mem);
@@ -181,9 +181,8 @@ int artifact_get(const char *url, const char *file)
     return refused ? FETCH_WRONG : judge(code, status);
 }
 
-/* ---- taking it ---- */
+/* ---- verifying and unpacking ---- */
 
-/* Whether it is what the service file means. */
 static int check(struct fetch *f, const char *file)
 {
     crypto_hash_sha256_state state;
@@ -207,7 +206,7 @@ static int check(struct fetch *f, const char *file)
     return FETCH_WRONG;
 }
 
-/* GNU tar finds out how it is packed, and lets no member leave the folder. */
+/* GNU tar detects the compression, and lets no member escape from the directory. */
 static int unpack(struct fetch *f, const char *file, const char *name)
 {
     static const char *const tars[] = {".tar",     ".tar.gz",  ".tgz",  ".tar.xz", ".txz",

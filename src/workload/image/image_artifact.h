@@ -9,10 +9,10 @@
  */
 #include "workload/image/image_fetch.h"
 
-/* Fills f->root. Returns as fetch_step(). */
+/* Downloads, verifies and unpacks the artifact into f->root. Returns as fetch_step(). */
 int artifact_bring(struct fetch *f);
 
-/* `kith-image get URL FILE`, which artifact_bring() runs: returns its exit status, and has said why on stderr. */
+/* `kith-image get URL FILE`, which artifact_fetch() runs. Returns the exit status, and prints any error on stderr. */
 int artifact_get(const char *url, const char *file);
 
 #endif

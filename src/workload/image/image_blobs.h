@@ -1,10 +1,10 @@
 #ifndef KITH_IMAGE_IMAGE_BLOBS_H
 #define KITH_IMAGE_IMAGE_BLOBS_H
 /*
- * The host's blob store: the layers of all images as they were downloaded, each once (workload/runtime/images.h).
+ * The host's blob store: the layers of all images as they were downloaded, deduplicated (workload/runtime/images.h).
  *
- * Every image has an OCI layout whose layers are hard links to the store's files. The link count therefore says whether
- * a blob is in use, and no lock is needed: if the sweep wins a race, a blob is only downloaded again.
+ * Every image has an OCI layout whose layers are hard links to the store's files. The link count therefore shows
+ * whether a blob is in use, and no lock is needed: if the sweep wins a race, the blob is just downloaded again.
  */
 #include "workload/image/image_fetch.h"
 #include "workload/image/image_json.h"
@@ -18,7 +18,8 @@ int image_blobs_offer(struct fetch *f);
 int image_blobs_write_index(struct fetch *f, const char *manifest);
 
 /* After the download: shares the image's layers with the store, and removes the other blobs from f->layout.
- * *ret_bytes is the size of its layers. 0, or 1 with errno; ENOENT means that the download has to be repeated. */
+ * *ret_bytes is the size of its layers. Returns 0, or 1 with errno; ENOENT means that the download has to be
+ * repeated. */
 int image_blobs_adopt(struct fetch *f, const struct image_manifest *image, uint64_t *ret_bytes);
 
 /* Deletes those of the image's layers that do not match their digests. Returns whether there were any. */
@@ -29,20 +30,21 @@ const char *image_blobs_path(struct fetch *f, const char *digest);
 
 /* ---- pushed images: these see only the blobs of the owner of f->reference ---- */
 
-/* The digest of the blob that has this layer, and its size. NULL: there is none. */
+/* Returns the digest and size of the blob that holds this layer, or NULL if there is none. */
 const char *image_blobs_find(struct fetch *f, const char *diff_id, uint64_t *ret_bytes);
 
 enum { IMAGE_BLOBS_DAMAGED = 2 };
 
-/* Verifies an upload and adds it to the store. The upload keeps the sweep away until it is dropped. 0, also if there is
- * no such upload; IMAGE_BLOBS_DAMAGED: it was emptied; or 1 with errno. */
+/* Verifies an upload and links it into the store. The upload's link protects the blob from the sweep until it is
+ * dropped. Returns 0, also if there is no such upload; IMAGE_BLOBS_DAMAGED after truncating a corrupt upload; or 1
+ * with errno. */
 int image_blobs_take_upload(struct fetch *f, const struct image_layer *layer);
 void image_blobs_drop_upload(struct fetch *f, const char *digest);
 
 /* Turns a stored blob that does not match its digest into an empty upload. Returns whether it did. */
 bool image_blobs_reopen_corrupt(struct fetch *f, const char *digest);
 
-/* Removes the blobs that no layout links to, and uploads that have been idle for `kept_s` seconds or a day. */
+/* Removes the blobs that no layout links to, and uploads that have been idle for `kept_s` seconds, capped at a day. */
 void image_blobs_sweep(const char *store, time_t kept_s);
 
 #endif

@@ -29,7 +29,7 @@ const char *image_builder_name(enum builder_kind kind)
     return kind < BUILDER_ANY ? names[kind] : "a builder";
 }
 
-/* ---- which one ---- */
+/* ---- detection ---- */
 
 /* `flag` may be followed by =VALUE. */
 static bool has_flag(const struct image_builder *b, const char *flag)
@@ -60,11 +60,11 @@ static bool try_builder(struct image_builder *b, struct image_work *w)
 
     if (b->kind != BUILDER_DOCKER)
         return read_help(b, w);
-    if (!image_work_run(w, &version)) /* which needs the daemon */
+    if (!image_work_run(w, &version)) /* fails unless Docker's daemon is reachable */
         return false;
     if (strstr(version.printed, "Podman"))
         return image_work_fail(w, "docker is an alias of podman");
-    /* Before version 23 BuildKit has to be asked for. From then on it needs the buildx plugin. */
+    /* Before Docker 23, BuildKit must be enabled explicitly. Since then it needs the buildx plugin. */
     b->variable = getenv(BUILDKIT) ? NULL : BUILDKIT "=1";
     if (read_help(b, w))
         return true;
@@ -163,9 +163,9 @@ const char *image_builder_build(const struct image_builder *b, struct image_work
     *next++ = names[b->kind];
     *next++ = "build";
     if (b->kind != BUILDER_DOCKER) {
-        *next++ = "--force-rm";      /* also after a failure */
-        *next++ = "--layers";        /* the cache */
-        *next++ = "--format=docker"; /* OCI's has no HEALTHCHECK */
+        *next++ = "--force-rm";      /* remove build containers after a failure too */
+        *next++ = "--layers";        /* enables the layer cache */
+        *next++ = "--format=docker"; /* the OCI format has no HEALTHCHECK */
     } else if (has_flag(b, "--load")) {
         *next++ = "--load";
     }
@@ -193,7 +193,7 @@ const char *image_builder_build(const struct image_builder *b, struct image_work
     return NULL;
 }
 
-/* ---- its images ---- */
+/* ---- inspecting and exporting ---- */
 
 json_t *image_builder_inspect(enum builder_kind kind, struct image_work *w, const char *image)
 {
@@ -217,7 +217,7 @@ json_t *image_builder_inspect(enum builder_kind kind, struct image_work *w, cons
     return NULL;
 }
 
-/* podman and buildah neither read nor write a blob whose file the layout has. */
+/* podman and buildah skip a blob whose file already exists in the layout. */
 static bool write_placeholders(struct image_work *w, const char *directory,
                                const char *const *diff_ids)
 {

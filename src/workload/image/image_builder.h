@@ -10,31 +10,32 @@ enum builder_kind { BUILDER_DOCKER, BUILDER_PODMAN, BUILDER_BUILDAH, BUILDER_ANY
 
 struct image_builder {
     enum builder_kind kind;
-    const char *help;     /* of its build command, which tells the flags of this version */
+    const char *help;     /* output of `build --help`, which lists the supported flags */
     const char *variable; /* NAME=VALUE for its environment, or NULL */
 };
 
-/* NULL and the empty text are BUILDER_ANY. False: no builder has this name. */
+/* NULL and "" mean BUILDER_ANY. Returns false for an unknown name. */
 bool image_builder_parse(enum builder_kind *ret, const char *name);
 const char *image_builder_name(enum builder_kind kind);
 
-/* The wanted one, or the first that works. */
+/* Probes the wanted builder or, for BUILDER_ANY, finds the first that works. */
 bool image_builder_find(struct image_builder *ret, struct image_work *w, enum builder_kind wanted);
 
-/* Whether this builder has a flag for each of the build's keys. */
+/* Checks that the build context is accessible, and that the builder has a flag for each of the build's options. */
 bool image_builder_check(const struct image_builder *b, struct image_work *w,
                          const struct compose_build *build);
 
-/* Its output goes to standard error. Returns the ID of the image. */
+/* Returns the ID of the image. The builder's output goes to standard error. */
 const char *image_builder_build(const struct image_builder *b, struct image_work *w,
                                 const struct compose_build *build, const char *platform,
                                 bool cached);
 
-/* What image_description_make() takes, with the keys "Id" and, except for buildah, "Size". The caller owns it. */
+/* Returns input for image_description_make(), with the keys "Id" and, except for buildah, "Size". The caller owns
+ * it. */
 json_t *image_builder_inspect(enum builder_kind kind, struct image_work *w, const char *image);
 
 /* Writes an image into the empty `directory`: as an OCI layout, or for docker as the files of `docker save`. Docker
- * writes all layers. The others skip those whose diff IDs are in `skipped`, which is ended by NULL. */
+ * writes all layers. The others skip the diff IDs in the NULL-terminated list `skipped`. */
 bool image_builder_export(enum builder_kind kind, struct image_work *w, const char *id,
                           const char *directory, const char *const *skipped);
 

@@ -15,12 +15,12 @@ struct source {
     const char *path;
     size_t priority;
     struct cdi_file file;
-    bool used; /* its common edits have been taken */
+    bool used; /* its common edits have been added */
 };
 
 struct registry {
-    struct source *sources; /* those of the highest priority first */
-    const char *invalid;    /* what is wrong with one of the other files; NULL: there are none */
+    struct source *sources; /* highest priority first */
+    const char *invalid;    /* error of the last invalid file, or NULL */
     struct arena mem;
 };
 
@@ -64,7 +64,7 @@ static struct source *source_of(struct source *from, const char *name)
     return from;
 }
 
-/* Returns what is wrong, or NULL. */
+/* Returns an error message, or NULL. */
 static const char *add_device(struct registry *r, const char *name, struct cdi_edits *all)
 {
     struct source *s = source_of(r->sources, name);

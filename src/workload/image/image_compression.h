@@ -4,11 +4,11 @@
 
 enum image_compression { IMAGE_PLAIN, IMAGE_GZIP, IMAGE_ZSTD };
 
-/* By the first bytes of a layer. A file that cannot be read counts as plain. */
+/* Detects the compression by magic bytes. An unreadable file counts as plain. */
 enum image_compression image_compression_of(const char *path);
 
-/* `kith-image unzstd FROM TO`: decompresses a layer for umoci, which reads zstd only from version 0.5 on. Returns its
- * exit status, and has printed the reason of a failure on stderr. */
+/* `kith-image unzstd FROM TO`: decompresses a layer for umoci, which reads zstd only since version 0.5. Returns the
+ * exit status, and prints any error on stderr. */
 int image_zstd_decompress(const char *from, const char *to);
 
 #endif

@@ -11,7 +11,7 @@
 #include <string.h>
 
 #define ALGORITHM       "sha256:"
-#define FACTS_MAX_BYTES (64u << 10) /* they become a row */
+#define FACTS_MAX_BYTES (64u << 10) /* the facts are stored in one row */
 
 const char *image_description_sum(const json_t *digest, struct arena *mem)
 {
@@ -136,7 +136,8 @@ bool image_description_make(struct image_description *ret, json_t *image, struct
     keep(reduced, "os", either(image, "os", "Os"));
     keep(json_object_get(reduced, "rootfs"), "diff_ids",
          either(either(image, "rootfs", "RootFS"), "diff_ids", "Layers"));
-    keep(config, "Healthcheck", either(image, "Healthcheck", "HealthCheck")); /* podman's place */
+    /* Podman has it at the top level. */
+    keep(config, "Healthcheck", either(image, "Healthcheck", "HealthCheck"));
     for (size_t i = 0; i < sizeof(settings) / sizeof(*settings); i++)
         keep(config, settings[i], json_object_get(either(image, "config", "Config"), settings[i]));
     char *text = json_dumps(reduced, JSON_COMPACT | JSON_SORT_KEYS);

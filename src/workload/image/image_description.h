@@ -3,8 +3,8 @@
 /*
  * The configuration of a pushed image, which names its layers by their diff IDs. Its SHA-256 is the image's digest.
  *
- * A client reduces it to what a container is made from. Without history and times, the same layers and settings have
- * the same digest, whichever builder or archive they come from.
+ * The client reduces it to the fields that are needed to create a container. Without history and timestamps, the same
+ * layers and settings have the same digest, whichever builder or archive they come from.
  */
 #include "core/wire/gen/stack.h"
 
@@ -25,7 +25,7 @@ bool image_description_read(struct image_description *ret, struct bytes config, 
 bool image_description_make(struct image_description *ret, json_t *image, struct arena *mem,
                             struct buf *why);
 
-/* The hexadecimal part of sha256:HEX, which is safe as a file name. NULL: it is anything else. */
+/* Returns the hexadecimal part of sha256:HEX, which is safe as a file name, or NULL for any other value. */
 const char *image_description_sum(const json_t *digest, struct arena *mem);
 /* SHA-256, in hexadecimal. */
 const char *image_description_hash(struct bytes data, struct arena *mem);

@@ -36,7 +36,7 @@ static const char *chain_id(const struct image_description *image, uint32_t posi
     return id;
 }
 
-/* With a NUL after it. `data` is NULL if it is not base64. */
+/* The result is NUL-terminated. Its `data` is NULL if the text is not base64. */
 static struct bytes decode(const json_t *text, struct arena *mem)
 {
     struct bytes encoded = bytes_of(json_string_value(text), json_string_length(text)), ret = {0};

@@ -4,13 +4,13 @@
  * Reads one layer out of Docker's overlay2 storage, because `docker save` can only export whole images.
  *
  * Docker keeps each layer's files, and its tar headers in the format of github.com/vbatts/tar-split. Together they give
- * the original archive. This is no interface of Docker's, and only root or a rootless Docker's user may read it. So the
- * caller verifies the diff ID, and falls back on `docker save`.
+ * the original archive. This is not a supported interface, and only root or a rootless Docker's user may read it. So
+ * the caller verifies the diff ID, and falls back on `docker save`.
  */
 #include "workload/image/image_description.h"
 #include "workload/image/image_work.h"
 
-/* Docker's data directory, by an entry of `docker image inspect`. NULL: it has another storage driver. */
+/* Derives Docker's data directory from an entry of `docker image inspect`. Returns NULL for other storage drivers. */
 const char *image_docker_store_find(const json_t *inspected, struct arena *mem);
 
 /* Returns the path of a temporary tar archive. NULL: the layer cannot be read. */

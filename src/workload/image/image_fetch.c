@@ -18,9 +18,9 @@
 #include <time.h>
 #include <unistd.h>
 
-#define AGAIN_US        (1 * KITH_SEC) /* before the second try; then twice as long each time, */
+#define AGAIN_US        (1 * KITH_SEC) /* doubles after each attempt */
 #define AGAIN_MAX_US    (30 * KITH_SEC)
-#define REFUSED_SECONDS 600 /* one that is too large is not fetched again so soon */
+#define REFUSED_SECONDS 600 /* how long an oversized image is not fetched again */
 #define MEBIBYTE        (1u << 20)
 
 static char last_line[2 * TOOL_SAID_MAX];
@@ -60,7 +60,7 @@ int fetch_sync(const char *dir)
     return rc;
 }
 
-/* ---- what is too large ---- */
+/* ---- size limit ---- */
 
 bool fetch_was_refused(struct fetch *f)
 {
@@ -96,7 +96,7 @@ int fetch_check_size(struct fetch *f, uint64_t bytes)
     return fetch_refuse(f);
 }
 
-/* ---- what the programs say ---- */
+/* ---- output of tools ---- */
 
 static void tell(void *arg, const char *line, uint64_t bytes)
 {
@@ -104,11 +104,12 @@ static void tell(void *arg, const char *line, uint64_t bytes)
     if (line == NULL)
         fetch_say("%s %s: %" PRIu64 " MiB so far", f->doing, f->what,
                   (f->used_bytes + bytes) / MEBIBYTE);
-    else if (strstr(line, "Too many requests") != NULL) /* skopeo waits as long as it is asked to */
+    else if (strstr(line, "Too many requests") != NULL)
+        /* Skopeo itself waits as long as the registry demands. */
         fetch_say("waiting for %s: the registry reports too many requests", f->what);
 }
 
-/* What another try, or another host, may not meet. All else is said of what is fetched. */
+/* True if a retry or another host may succeed. All other errors are blamed on the image. */
 static bool is_passing(const struct tool *t)
 {
     static const char *const signs[] = {"oo many requests",
@@ -141,7 +142,7 @@ static enum tool_end run(struct tool *t)
     return end == TOOL_FAILED && strstr(t->said, "no space left") != NULL ? TOOL_TIGHT : end;
 }
 
-/* Says what went wrong, but for TOOL_DONE. */
+/* Reports a failure, and returns the FETCH_* status. */
 static int judge(struct fetch *f, struct tool *t, enum tool_end end)
 {
     switch (end) {
@@ -168,7 +169,7 @@ static int judge(struct fetch *f, struct tool *t, enum tool_end end)
         return FETCH_HOST;
     }
     const char *message = logfmt_message(t->said);
-    /* The advice comes first, because an instance's status has no room for the end of a long message. */
+    /* The advice comes first, because long messages are truncated in an instance's status. */
     fetch_say("cannot fetch %s%s%s: %s", f->what,
               registry_login_advice(message, image_reference_plain(f->reference), &f->mem),
               fetch_peer_error(f), message);

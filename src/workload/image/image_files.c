@@ -18,7 +18,7 @@ struct reading {
     struct image_files *ret;
 };
 
-/* An archive's manifest could name any file of this machine. */
+/* Rejects paths outside the directory, since a manifest could name any file on this machine. */
 static const char *path_of(struct reading *r, const char *path)
 {
     path += strncmp(path, "./", 2) == 0 ? 2 : 0;
@@ -101,7 +101,7 @@ static bool describe(struct reading *r, json_t *config, const json_t *layers)
     return true;
 }
 
-/* ---- which image ---- */
+/* ---- selecting the image ---- */
 
 static bool is_same_name(const char *a, const char *b, struct arena *mem)
 {

@@ -6,11 +6,12 @@
 
 struct image_files {
     struct image_description description;
-    const char *name;   /* that it has there; NULL: none */
+    const char *name;   /* the image's name in the directory, or NULL */
     const char **paths; /* of each layer */
 };
 
-/* `name` NULL: the only image. Of an image for several architectures it takes this one. False: w->why. */
+/* A NULL `name` selects the only image. `architecture` selects the variant of a multi-platform image. On failure,
+ * sets w->why. */
 bool image_files_read(struct image_files *ret, struct image_work *w, const char *directory,
                       const char *name, const char *architecture);
 

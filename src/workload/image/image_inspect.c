@@ -18,7 +18,7 @@
 #define PARALLEL         8
 #define OUTPUT_MAX_BYTES (8 << 20)
 
-/* One run of skopeo. Its output goes into memory files, so that nobody has to read while it runs. */
+/* One run of skopeo. Its output goes to memfds, so that no pipe has to be drained while it runs. */
 struct inspection {
     struct image_facts *image;
     unsigned timeout_s;
@@ -28,7 +28,7 @@ struct inspection {
     const char *failure;
 };
 
-/* skopeo refuses NAME:TAG@DIGEST. As for Docker, the digest counts. */
+/* skopeo refuses NAME:TAG@DIGEST, so drop the tag, which Docker ignores too. */
 static const char *source_of(const struct image_facts *image, struct arena *mem)
 {
     char *name = arena_str(mem, image->reference), *at = strchr(name, '@');
@@ -66,7 +66,7 @@ static void start(struct inspection *x, bool config, struct arena *mem)
                             "--override-os=linux"};
     size_t n = 3;
 
-    if (platform) /* this machine's own architecture may not be among them */
+    if (platform) /* the image may lack this machine's architecture */
         argv[n++] = arena_printf(mem, "--override-arch=%s", strchr(platform, '/') + 1);
     argv[n++] = "inspect";
     argv[n++] = "--raw";
@@ -109,7 +109,7 @@ static const char *failure_of(char *said)
                : message;
 }
 
-/* Returns what skopeo printed, and in *ret_json its parse, which is NULL after a failure. */
+/* Waits for skopeo and returns its output. *ret_json is the parsed output, or NULL after a failure. */
 static struct bytes finish(struct inspection *x, json_t **ret_json, struct arena *mem)
 {
     int status = -1;
@@ -189,7 +189,8 @@ static void read_config(struct image_facts *image, const json_t *whole, struct a
     image->stop_signal = text_of(json_object_get(config, "StopSignal"), mem);
     image->volumes = texts_of(json_object_get(config, "Volumes"), &image->volumes_n, mem);
     image->ports = texts_of(json_object_get(config, "ExposedPorts"), &image->ports_n, mem);
-    if (image->ports_n > IMAGE_FACTS_PORTS_MAX_ITEMS) /* they only give names to ports */
+    /* Safe to truncate: the list is only used to name ports. */
+    if (image->ports_n > IMAGE_FACTS_PORTS_MAX_ITEMS)
         image->ports_n = IMAGE_FACTS_PORTS_MAX_ITEMS;
     image->test = texts_of(json_object_get(health, "Test"), &image->test_n, mem);
     image->interval_ms = number_of(health, "Interval", 1000000);
@@ -209,7 +210,7 @@ bool image_inspect_config(struct image_facts *image, struct bytes config, struct
     return ok;
 }
 
-/* The manifests of all, then the configurations by the digests that those gave. */
+/* Fetches all manifests in parallel, then the configurations by the resulting digests. */
 static void inspect_group(struct inspection *group, size_t n, struct arena *mem, struct buf *why)
 {
     struct wire_error err;

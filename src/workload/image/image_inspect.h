@@ -8,16 +8,16 @@
  */
 #include "core/wire/gen/stack.h"
 
-/* Fills in each entry that has a `reference` and no `digest`, several at a time. The results lie in mem.
- * False: *why has a line for each image that could not be read, which stays without a digest. */
+/* Fills in each entry that has a `reference` and no `digest`, several in parallel. Results are allocated in `mem`.
+ * Returns false if an image could not be read. Each such image stays without a digest, and gets one line in *why. */
 bool image_inspect(struct image_facts *images, uint32_t count, unsigned timeout_s,
                    struct arena *mem, struct buf *why);
 
-/* The same, for their digests and platforms alone. */
+/* Like image_inspect(), for digests and platforms only. */
 bool image_inspect_digests(struct image_facts *images, uint32_t count, unsigned timeout_s,
                            struct arena *mem, struct buf *why);
 
-/* Fills in what an image's configuration says, given as JSON. False: it is not JSON. */
+/* Fills in the facts from an image's configuration. Returns false if `config` is not JSON. */
 bool image_inspect_config(struct image_facts *image, struct bytes config, struct arena *mem);
 
 #endif

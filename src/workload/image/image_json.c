@@ -9,9 +9,9 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
-/* ---- a layout ---- */
+/* ---- OCI layout ---- */
 
-/* "sha256:" and 64 digits: it becomes a path. */
+/* Returns the 64 hexadecimal digits after "sha256:", or NULL. Strict, because the result is used in paths. */
 static const char *sum_of(const json_t *text)
 {
     static const char algorithm[] = "sha256:";
@@ -82,7 +82,7 @@ static void read_env(struct image_config *ret, const json_t *list, struct arena 
     ret->env = env;
 }
 
-/* They only serve a warning, so those beyond the bounds are no reason to refuse the image. */
+/* Volumes are only used for a warning, so an excess is truncated instead of refusing the image. */
 static void read_volumes(struct image_config *ret, json_t *map, struct arena *mem)
 {
     struct bytes *paths = arena_array(mem, IMAGE_CONFIG_VOLUMES_MAX_ITEMS, sizeof(*paths));
@@ -180,9 +180,9 @@ int image_json_manifest(struct image_manifest *ret, const char *layout, struct a
     return rc;
 }
 
-/* ---- calls that containers may make ---- */
+/* ---- seccomp ---- */
 
-/* As Go names this machine, which the profile does. */
+/* This machine's architecture, in the Go-style naming of the profile. */
 static const char *machine(void)
 {
     static const struct {
@@ -209,7 +209,7 @@ static bool has(const json_t *list, const char *text)
     return false;
 }
 
-/* "4.8" of a rule that only newer kernels know how to hold. */
+/* True if the running kernel is older than a rule's minKernel, such as "4.8". */
 static bool is_older(const char *kernel)
 {
     struct utsname u;
@@ -250,7 +250,7 @@ static bool applies(const json_t *rule, uint64_t capabilities)
     return true;
 }
 
-/* The keys of the OCI runtime specification out of those that the profile has beside them. */
+/* Copies only the given keys, because the profile has others that the OCI runtime specification lacks. */
 static json_t *pick(const json_t *from, const char *const *keys)
 {
     json_t *ret = json_object();

@@ -19,13 +19,13 @@
 #include <unistd.h>
 
 #define MEDIA_TYPE "application/vnd.oci.image."
-#define SCRATCH    "unpack" /* in f->fresh */
+#define SCRATCH    "unpack" /* in f->staging */
 
 struct unpacking {
     struct fetch *fetch;
     const struct image_layer *layer;
     uint32_t parents;
-    const char *dir; /* where the finished layer belongs */
+    const char *dir; /* final path of the layer */
 };
 
 static const char *scratch(struct fetch *f, const char *name)
@@ -48,7 +48,7 @@ static const char *describe(struct fetch *f, const char *type, const char *diges
         type, digest, size);
 }
 
-/* Returns as describe(), or NULL with errno. */
+/* Stores `text` as a blob. Returns its descriptor like format_descriptor(), or NULL with errno. */
 static const char *put_json(struct fetch *f, const char *type, const char *text)
 {
     const char *digest = sha256_of(text, &f->mem);
@@ -225,7 +225,7 @@ static const char **chain_ids(struct fetch *f, const struct image_manifest *imag
     return ids;
 }
 
-/* The links come before the layers, so that the sweep leaves those alone from the start. */
+/* The links are created before the layers, so that the sweep never sees a new layer as unused. */
 static int link_layers(struct fetch *f, const char *const *ids, uint32_t n)
 {
     const char *links = arena_printf(&f->mem, "%s/" IMAGES_LINKS, f->fresh);

@@ -11,8 +11,8 @@
 #include "workload/image/image_fetch.h"
 #include "workload/image/image_json.h"
 
-/* From the blobs in f->layout; links f->fresh to all layers. Moves the process into a mount namespace of its own.
- * Returns as fetch_step(). */
+/* Unpacks the blobs in f->layout, and links f->staging to all layers. May move the process into its own mount
+ * namespace. Returns as fetch_step(). */
 int image_layers_unpack(struct fetch *f, const struct image_manifest *image);
 
 /* Waits for the lock under which the sweep reads which layers are in use. A fetch that adds links to layers, or renames

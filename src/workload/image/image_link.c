@@ -14,7 +14,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#define REASON_WAIT_MS 5000 /* the other host's reason follows the end of its data */
+#define REASON_WAIT_MS 5000 /* the other host's error message arrives after the end of its data */
 
 static bool connect_to_daemon(int fd, const char *store)
 {

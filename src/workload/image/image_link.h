@@ -9,20 +9,20 @@ struct image_link {
     int control; /* to this host's daemon; the stream ends when it is closed */
 };
 
-/* False with errno. Either way it has to be closed. */
+/* Returns false with errno. Call image_link_close() in either case. */
 bool image_link_open(struct image_link *ret, const char *store, const struct image_call *call);
 void image_link_close(struct image_link *l);
 
-/* A read fails with EAGAIN after so long without a byte. */
+/* Reads and writes fail with EAGAIN after this long without progress. */
 void image_link_set_timeout(const struct image_link *l, unsigned timeout_s);
 
-/* Right after a call that has failed: the reason, for people. In mem. */
+/* Returns the error message for the call that has just failed. It may be allocated in `mem`. */
 const char *image_link_error(const struct image_link *l, struct arena *mem);
 
-/* These work on any descriptor. False with errno, which is 0 at the end of the input. */
+/* These work on any descriptor. They return false with errno, which is 0 at EOF. */
 bool image_link_read(int fd, void *ret, size_t len);
 bool image_link_write(int fd, struct bytes data);
-/* Up to the end of the input; EFBIG if that is longer than a frame. */
+/* Reads until EOF. Fails with EFBIG beyond FRAME_MAX_BYTES. */
 bool image_link_read_all(int fd, struct buf *ret);
 
 #endif

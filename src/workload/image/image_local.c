@@ -7,7 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* The length of oci: and the like; 0: it has none. */
+/* Returns the length of a transport prefix such as "oci:", or 0. */
 static size_t transport_len(const char *source)
 {
     static const char *const transports[] = {"oci:", "oci-archive:", "docker-archive:"};
@@ -80,7 +80,7 @@ bool image_local_open(struct image_local *ret, struct image_work *w, const char 
                            reasons);
 }
 
-/* Other names of an architecture, such as aarch64, are the builder's to judge. */
+/* Only canonical architecture names are compared. Aliases such as aarch64 are left to the builder. */
 static bool is_for_another(const struct image_local *image, const char *platform, struct arena *mem)
 {
     const char *slash = strchr(platform, '/'), *wanted = slash ? slash + 1 : platform;
@@ -98,7 +98,7 @@ bool image_local_build(struct image_local *ret, struct image_work *w,
     for (int tries = 0; tries < 2; tries++) {
         const char *id = image_builder_build(builder, w, build, platform, /* cached= */ tries == 0);
 
-        /* The name serves if the builder does not find the image by the ID that it has reported. */
+        /* Fall back to the name if the builder does not find the image by the ID that it reported. */
         if (!id || (!image_local_open(ret, w, id, builder->kind) &&
                     !image_local_open(ret, w, build->image, builder->kind)))
             return false;
@@ -179,7 +179,7 @@ static bool pack_without_export(struct image_local *image, struct image_work *w,
     return true;
 }
 
-/* The diff IDs of all other layers, ended by NULL. */
+/* Returns the diff IDs of all other layers, NULL-terminated. */
 static const char **list_unwanted(const struct image_description *d, const struct wanted *wanted,
                                   struct arena *mem)
 {

@@ -10,7 +10,7 @@
 #include "workload/image/image_pack.h"
 
 struct image_local {
-    struct image_files files;    /* of a builder's image: no paths */
+    struct image_files files;    /* has no paths for an image in a builder */
     enum builder_kind builder;   /* BUILDER_ANY: none */
     const char *id;              /* in the builder */
     const char *docker_store;    /* image_docker_store.h; may be NULL */
@@ -21,14 +21,14 @@ struct image_local {
 /* Whether `source` is oci:PATH[:NAME], docker-archive:PATH[:NAME], oci-archive:PATH[:NAME] or a path, not a name. */
 bool image_local_is_file(const char *source);
 
-/* An image of this builder, or of the first that has it. */
+/* Opens an image of this builder or, for BUILDER_ANY, of the first builder that has it. */
 bool image_local_open(struct image_local *ret, struct image_work *w, const char *name,
                       enum builder_kind builder);
-/* Builds it. It fails unless the result is for `platform`. */
+/* Builds and opens an image. Fails if the result is not for `platform`. */
 bool image_local_build(struct image_local *ret, struct image_work *w,
                        const struct image_builder *builder, const struct compose_build *build,
                        const char *platform);
-/* `architecture` chooses among several. */
+/* `architecture` selects the variant of a multi-platform image. */
 bool image_local_open_file(struct image_local *ret, struct image_work *w, const char *source,
                            const char *architecture);
 

@@ -68,13 +68,14 @@ static bool compress_chunk(struct packing *p, size_t len)
     return true;
 }
 
-/* False with errno. */
+/* Returns false with errno. */
 static bool compress_file(struct packing *p, const char *from, const char *to)
 {
     crypto_hash_sha256_init(&p->plain_hash);
     crypto_hash_sha256_init(&p->packed_hash);
     p->context = ZSTD_createCCtx();
-    if (p->context) /* a library without threads refuses, and compresses in this one */
+    /* A libzstd without threads rejects this, and compresses in the calling thread. */
+    if (p->context)
         (void)ZSTD_CCtx_setParameter(p->context, ZSTD_c_nbWorkers, WORKERS);
     p->in = p->context ? fopen(from, "rbe") : NULL;
     p->out = p->in ? fopen(to, "wbe") : NULL;

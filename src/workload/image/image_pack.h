@@ -12,12 +12,12 @@ struct packed_layer {
     uint64_t bytes;
 };
 
-/* `path` has a tar archive, plain or compressed with gzip or zstd. It may have `max_bytes` when it is plain; 0: any
- * number. False: w->why. */
+/* `path` is a tar archive, plain or compressed with gzip or zstd. `max_bytes` limits its uncompressed size, unless
+ * 0. On failure, sets w->why. */
 bool image_pack(struct packed_layer *ret, struct image_work *w, const char *path,
                 const char *diff_id, uint64_t max_bytes);
 
-/* False, with w->why, if `bytes` is beyond a limit that is not 0. */
+/* Returns false and sets w->why if `bytes` exceeds a nonzero limit. */
 bool image_pack_check_size(struct image_work *w, uint64_t bytes, uint64_t max_bytes);
 
 #endif

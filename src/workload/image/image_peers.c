@@ -37,7 +37,7 @@ static bool read_digest(int fd, digest_text ret)
 
 /* ---- receiving ---- */
 
-enum { UNUSABLE = FETCH_LATER + 1 }; /* what the sender has is of no use; the link still works */
+enum { UNUSABLE = FETCH_LATER + 1 }; /* the sender's copy is unusable, but the link still works */
 
 struct receiving {
     struct fetch *fetch;
@@ -162,7 +162,7 @@ static int receive_description(struct receiving *r, struct image_manifest *ret)
     return rc;
 }
 
-/* It goes on after a corrupt blob, so that the next source has to supply only that one. */
+/* Continues after a corrupt blob, so that the next source has to supply only that blob. */
 static int receive_layers(struct receiving *r, const struct image_manifest *image)
 {
     struct fetch *f = r->fetch;

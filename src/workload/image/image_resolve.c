@@ -18,7 +18,7 @@
 struct resolving {
     const char *store;
     struct resolve_images request;
-    struct image_facts *images; /* as many as the request has references */
+    struct image_facts *images; /* one per requested reference */
     kith_time until_us;
     struct buf why, input;
     struct arena mem;
@@ -39,7 +39,7 @@ static void inspect_here(struct resolving *r, unsigned timeout_s)
     (void)(r->request.digests_only ? image_inspect_digests : image_inspect)(
         r->images, count, timeout_s > 0 ? timeout_s : 1, &r->mem, &r->why);
     for (uint32_t i = 0; i < count; i++)
-        if (r->images[i].digest.len == 0) /* the rest may be beyond the bounds of the answer */
+        if (r->images[i].digest.len == 0) /* partial facts may exceed the limits of the response */
             r->images[i] = (struct image_facts){.reference = r->request.references[i]};
 }
 
@@ -87,9 +87,9 @@ static void ask_host(struct resolving *r, const struct image_host *host, bool la
             r->images[places[i]] = answer.images[i];
 }
 
-/* ---- what a tag last stood for ---- */
+/* ---- last known digest of a tag ---- */
 
-/* The file has the reference and its digest, as a pinned reference. */
+/* Stores a resolved digest as a pinned reference, or falls back on the stored one. */
 static void remember_or_recall(struct resolving *r, struct image_facts *image)
 {
     char path[PATH_MAX];
@@ -110,7 +110,7 @@ static void remember_or_recall(struct resolving *r, struct image_facts *image)
                BYTES_ARG(image->reference));
 }
 
-/* ---- the answer ---- */
+/* ---- the response ---- */
 
 static int finish(struct resolving *r, bool ok, int to)
 {

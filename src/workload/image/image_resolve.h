@@ -1,8 +1,9 @@
 #ifndef KITH_IMAGE_IMAGE_RESOLVE_H
 #define KITH_IMAGE_IMAGE_RESOLVE_H
 /*
- * Resolves tags for a client. If this host cannot read a tag, other hosts are asked in turn: all hosts of the order for
- * a layout, and IMAGE_RESOLVE_REGISTRY_HOSTS for a registry. The first that can read a tag decides its digest.
+ * Resolves tags for a client. If this host cannot read a tag, it tries other hosts one by one: all hosts of the
+ * resolve_order for a layout, and IMAGE_RESOLVE_REGISTRY_HOSTS for a registry. The first that can read a tag decides
+ * its digest.
  *
  * If no host can and only digests are wanted, the tag's last digest on this host is used. So a service can be applied
  * again while its registry is down.
@@ -10,8 +11,7 @@
 
 #define IMAGE_RESOLVE_REGISTRY_HOSTS 4u
 
-/* Replaces the resolve_order in `file` with resolved_images. Returns an exit status, and has printed the reason of a
- * failure on stderr. */
+/* Replaces the resolve_order in `file` with resolved_images. Returns an exit status, and prints any error on stderr. */
 int image_resolve(const char *store, int file);
 
 /* The other host's side: reads resolve_images from `from`, and writes resolved_images to `to`. Returns as above. */

@@ -20,7 +20,7 @@ static bool is_of_loopback(const char *reference)
            ipaddr_is_localhost(bytes_of(reference, strcspn(reference, ":/")));
 }
 
-/* skopeo refuses NAME:TAG@DIGEST. As for Docker, the digest counts. */
+/* skopeo refuses NAME:TAG@DIGEST, so drop the tag, which Docker ignores too. */
 static const char *registry_source(const char *reference, struct arena *mem)
 {
     const char *at = strchr(reference, '@');
@@ -35,7 +35,7 @@ static int run_skopeo(struct fetch *f)
     const char *name = arena_str(&f->mem, image_reference_plain(f->reference));
     /* --src-tls-verify=true is the default, but as a flag it would override registries.conf. */
     const char *const argv[] = {"skopeo",
-                                "--debug", /* else it does not say that it waits for the registry */
+                                "--debug", /* otherwise skopeo does not log rate limiting */
                                 "copy",
                                 "--quiet",
                                 "--dest-oci-accept-uncompressed-layers",

@@ -3,10 +3,11 @@
 /*
  * Chooses where an image is downloaded from.
  *
- *   a pinned image of a registry   the hosts that have it, then the registry; both again while that is unreachable
- *   a pinned image of a layout     this host's layout if that has the digest, else other hosts
- *   a pushed image                 the client that is pushing it, else other hosts
- *   any other                      its registry or layout
+ *   pinned, in a registry   hosts that have it, then the registry; both are retried while the
+ *                           registry is unreachable
+ *   pinned, in a layout     this host's layout if it has the digest, otherwise other hosts
+ *   pushed                  the client that is pushing it, otherwise other hosts
+ *   any other               its registry or layout
  */
 #include "workload/image/image_fetch.h"
 

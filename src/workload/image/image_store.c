@@ -23,7 +23,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#define KEPT_SECONDS (7 * 24 * 3600) /* an image that nobody has used for so long is removed */
+#define KEPT_SECONDS (7 * 24 * 3600) /* images unused for this long are removed */
 #define PULL_TRIES   3 /* when a blob of the store turns out to be corrupt, or has just been swept */
 
 enum { FETCH_PRESENT = FETCH_HOST + 1 }; /* the store has it under another reference */
@@ -60,8 +60,8 @@ static int rename_image(const struct fetch *f, const char *to)
     return rc;
 }
 
-/* What was unpacked becomes DIGEST, unless another reference has brought that meanwhile. Only an artifact is open to
- * other users: an image has set-user-id programs. */
+/* Renames the staging directory to DIGEST, unless a fetch of another reference has created that meanwhile. Only
+ * artifacts are accessible to other users, because images contain setuid programs. */
 static int settle(struct fetch *f, const struct image_config *config, const char *digest,
                   bool boxed)
 {
@@ -79,7 +79,8 @@ static int settle(struct fetch *f, const struct image_config *config, const char
     return rc == 0 ? FETCH_DONE : FETCH_HOST;
 }
 
-/* By another reference. It counts as used, so that the sweep after this fetch keeps it. */
+/* True if the store has this digest under another reference. Marks it as used, so that the sweep after this fetch
+ * keeps it. */
 static bool is_there(const struct fetch *f, const char *digest)
 {
     char path[PATH_MAX];
@@ -101,7 +102,7 @@ static int read_manifest(struct fetch *f, struct image_manifest *ret)
     return rc;
 }
 
-/* *ret_again: it failed for a blob that another download will replace. */
+/* Sets *ret_retry if the failure was due to a blob that another download will replace. */
 static int pull(struct fetch *f, struct image_config *config, char digest[IMAGES_DIGEST_MAX],
                 bool *ret_again)
 {
@@ -130,7 +131,7 @@ static int pull(struct fetch *f, struct image_config *config, char digest[IMAGES
     return *ret_again ? FETCH_HOST : rc;
 }
 
-/* Into f->fresh, or it turns out to be there. */
+/* Fills f->staging, or returns FETCH_PRESENT. */
 static int fill(struct fetch *f, struct image_config *config, char digest[IMAGES_DIGEST_MAX],
                 bool boxed)
 {
@@ -172,7 +173,7 @@ static int bring(struct fetch *f)
         fetch_remove(f->fresh);
     } else if (rc == FETCH_DONE) {
         rc = settle(f, &config, digest, boxed);
-    } else { /* what was downloaded is kept for the next try, where that makes sense */
+    } else { /* keep the download for the next attempt, unless that is pointless */
         bool useless = rc == FETCH_WRONG || f->push != NULL || is_nearly_full(f->store);
         fetch_remove(useless ? f->fresh : f->root);
     }
@@ -230,7 +231,7 @@ void image_store_prepare(struct fetch *f, const char *store, const char *referen
     char digest[IMAGES_DIGEST_MAX];
     bool artifact = images_artifact(f->reference, digest);
     struct bytes plain = image_reference_plain(f->reference), pin = image_reference_digest(plain);
-    /* A whole digest would take the room of the reason in the instance's status. */
+    /* Abbreviate the digest, so that the error still fits in the instance's status. */
     int shown = (int)(pin.len > 0 ? plain.len - IMAGES_SUM_DIGITS + 12 : plain.len);
     struct bytes url =
         url_redact(bytes_str(artifact ? strchr(strchr(reference, ':') + 1, ':') + 1 : ""), &f->mem);

@@ -5,11 +5,11 @@
  *
  * Only one process at a time fetches a reference. The others wait, and then find it in the store. An interrupted
  * download is kept, and the next attempt resumes it. Functions that return an int return FETCH_DONE, or report the
- * reason with fetch_say() and return FETCH_WRONG or FETCH_HOST.
+ * reason with fetch_report() and return FETCH_INVALID or FETCH_HOST.
  */
 #include "workload/image/image_fetch.h"
 
-/* Initializes *f, which borrows the strings. The caller deinits f->mem. `most_bytes` limits the image's size. */
+/* Initializes *f, which borrows the strings. The caller deinits f->mem. `max_bytes` limits the image's size. */
 void image_store_prepare(struct fetch *f, const char *store, const char *reference,
                          uint64_t most_bytes);
 

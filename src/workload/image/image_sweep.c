@@ -33,8 +33,8 @@ static const char *path_of(struct sweep *s, const char *name)
     return arena_printf(&s->mem, "%s/%s", s->store, name);
 }
 
-/* A rename comes first, so that a kill never leaves half a directory under a valid name. The inode number keeps the
- * name apart from what an interrupted or concurrent sweep is removing. */
+/* Rename before deleting, so that a kill never leaves half a directory under a valid name. The inode number avoids
+ * collisions with the trash of an interrupted or concurrent sweep. */
 static bool discard(struct sweep *s, const char *path)
 {
     struct stat st;
@@ -50,7 +50,7 @@ static void empty_trash(struct sweep *s)
     for (struct dirent *e; (e = readdir(d)) != NULL;) {
         if (!starts(e->d_name, TRASH))
             continue;
-        /* After a power loss the rename must not be undone. A full disk may fail this, and must still be freed. */
+        /* Persist the rename before deleting. Ignore errors, because a full disk must still be cleaned up. */
         (void)fsync(dirfd(d));
         fetch_remove(path_of(s, e->d_name));
     }
@@ -59,7 +59,7 @@ static void empty_trash(struct sweep *s)
 
 /* ---- images ---- */
 
-/* Discards `dir` if nobody holds `lock_path` and `dated` is old enough. */
+/* Discards `dir` if `lock_path` is unlocked and the mtime of `stamp_path` is old enough. */
 static bool discard_unused(struct sweep *s, const char *dir, const char *lock_path,
                            const char *dated)
 {
@@ -75,7 +75,7 @@ static bool discard_unused(struct sweep *s, const char *dir, const char *lock_pa
     return discarded;
 }
 
-/* Lists the directories of the images that services name, each followed by a line end. False: they are not known. */
+/* Lists the directories of the images that services use, one per line. Returns false if the catalog is unreadable. */
 static bool list_named(struct sweep *s, struct buf *ret)
 {
     struct image_catalog catalog;

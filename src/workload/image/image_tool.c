@@ -19,19 +19,19 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define LOOK_MS    250 /* how often the folder is measured, at most; */
-#define LOOK_SHARE 10  /* and for one part in so many of the time */
+#define LOOK_MS    250 /* minimum interval between size checks */
+#define LOOK_SHARE 10  /* the interval is also at least this multiple of a check's duration */
 
-/* ---- the folder ---- */
+/* ---- disk usage ---- */
 
-static uint64_t counted; /* nftw() hands nothing on */
+static uint64_t counted; /* nftw() has no context argument */
 
 static int count(const char *path, const struct stat *st, int type, struct FTW *at)
 {
     (void)path;
     (void)type;
     (void)at;
-    /* Not by blocks: of what is just going to the disk some are not counted. */
+    /* Not st_blocks, which can miss data that is being written back. */
     if (S_ISREG(st->st_mode) && st->st_nlink > 0)
         counted += (uint64_t)st->st_size / st->st_nlink;
     return 0;
@@ -75,7 +75,7 @@ static void end_line(struct tool *t, struct reader *r)
     r->len = 0;
 }
 
-/* False: it writes no more. */
+/* Returns false at EOF or on an error. */
 static bool read_lines(struct tool *t, struct reader *r)
 {
     char chunk[512];
@@ -97,7 +97,7 @@ struct look {
     kith_time next_us, told_us, moved_us;
 };
 
-/* What is wrong with the folder, or TOOL_DONE. */
+/* Returns the limit that was hit, or TOOL_DONE. */
 static enum tool_end look_at(struct tool *t, struct look *l)
 {
     kith_time now_us = clock_now_us();
@@ -136,7 +136,7 @@ static enum tool_end await(struct tool *t, struct reader *r, pid_t pid)
         kill(pid, SIGKILL);
     int status = spawn_wait(pid);
     look.next_us = 0;
-    if (end == TOOL_DONE) /* what it wrote last counts, too */
+    if (end == TOOL_DONE) /* include the program's last writes */
         end = look_at(t, &look);
     t->status = WIFEXITED(status) ? WEXITSTATUS(status) : -1;
     if (end != TOOL_DONE)
@@ -176,7 +176,8 @@ static void add(json_t *auths, struct bytes login, struct arena *mem)
                         json_pack("{s:s}", "auth", base64_text(mem, credentials)));
 }
 
-/* The file is written here, and not stored as the secret: it can also name programs for skopeo to run. */
+/* Only credentials are stored as the secret, not this file, because an auth file can also name programs for skopeo
+ * to run. */
 bool image_login_use(const struct bytes *logins, uint32_t n)
 {
     struct arena mem = {0};

@@ -11,31 +11,31 @@
 #include <stdint.h>
 
 #define TOOL_SAID_MAX      1024
-#define TOOL_RESERVE_SHARE 20                  /* the disk keeps one part in so many, */
-#define TOOL_RESERVE_MAX   (UINT64_C(1) << 30) /* and not more than this */
+#define TOOL_RESERVE_SHARE 20                  /* keep 1/20 of the disk free */
+#define TOOL_RESERVE_MAX   (UINT64_C(1) << 30) /* cap of that reserve */
 
 enum tool_end {
     TOOL_DONE,
-    TOOL_FAILED,  /* `said` has why */
-    TOOL_MISSING, /* there is no such program */
-    TOOL_LARGE,   /* the folder got larger than `most_bytes` */
-    TOOL_TIGHT,   /* its disk is nearly full */
-    TOOL_STILL,   /* nothing came for `still_us` */
+    TOOL_FAILED,  /* `error_line` has the reason */
+    TOOL_MISSING, /* the program is not installed */
+    TOOL_LARGE,   /* the directory exceeded max_bytes */
+    TOOL_TIGHT,   /* free space fell below the reserve */
+    TOOL_STILL,   /* the directory's size did not change for stall_us */
 };
 
 struct tool {
-    const char *const *argv; /* the first by its name alone; NULL behind the last */
-    const char *
-        remark; /* given: the first line that does not have this says what went wrong, not the last */
-    const char *folder;  /* that it fills; NULL: none */
-    uint64_t most_bytes; /* 0: any */
-    kith_time still_us;  /* 0: it may take its time */
-    /* Each line that it writes on its standard error, and with NULL once a second. */
+    const char *const *argv; /* NULL-terminated; a bare program name is looked up in PATH */
+    /* If set, the error is the first stderr line without this text, instead of the last line. */
+    const char *remark;
+    const char *folder;  /* output directory to monitor; may be NULL */
+    uint64_t most_bytes; /* 0: no limit */
+    kith_time still_us;  /* 0: no timeout */
+    /* Called for each line on standard error, and about once a second with a NULL line while `dir` is monitored. */
     void (*tell)(void *arg, const char *line, uint64_t bytes);
     void *arg;
-    char said[TOOL_SAID_MAX]; /* the last of these lines */
-    int status;               /* its exit status, of TOOL_FAILED; -1: a signal ended it */
-    uint64_t bytes;           /* in the folder, when it was last looked at */
+    char said[TOOL_SAID_MAX]; /* results: the last line on standard error */
+    int status;               /* exit status for TOOL_FAILED; -1 if killed by a signal */
+    uint64_t bytes;           /* last measured size of `dir` */
 };
 
 enum tool_end tool_run(struct tool *t);
@@ -43,8 +43,8 @@ enum tool_end tool_run(struct tool *t);
 /* Whether the disk of a directory keeps its reserve if this much is added. */
 bool tool_has_room(const char *directory, uint64_t bytes);
 
-/* Gives registry logins (core/wire/registry_login.h) to every skopeo that this process starts, in a file in memory.
- * Values that are not logins are left out, and the registry then refuses the request. False with errno. */
+/* Passes registry logins (core/wire/registry_login.h) to every skopeo that this process starts, in a memfd.
+ * Malformed logins are skipped, and the registry then refuses the request. Returns false with errno. */
 bool image_login_use(const struct bytes *logins, uint32_t n);
 
 #endif

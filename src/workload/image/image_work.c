@@ -22,7 +22,7 @@ static volatile pid_t running;
 
 bool image_work_fail(struct image_work *w, const char *format, ...)
 {
-    struct buf why = {0}; /* an argument may be the former reason */
+    struct buf why = {0}; /* an argument may point into w->why */
     va_list args;
 
     va_start(args, format);
@@ -35,7 +35,7 @@ bool image_work_fail(struct image_work *w, const char *format, ...)
 
 /* ---- the directory ---- */
 
-/* Only with calls that a signal handler may make. */
+/* Async-signal-safe. */
 static void remove_directory(const char *path)
 {
     pid_t pid = _Fork();
@@ -146,7 +146,7 @@ static int spawn(pid_t *ret, const struct image_command *c, int out, int err, st
     return error;
 }
 
-/* Closes it. Without the last line end. */
+/* Strips trailing newlines. */
 static const char *take_text(int fd, struct arena *mem)
 {
     struct buf text = {0};

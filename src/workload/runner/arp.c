@@ -14,7 +14,7 @@
 #define PROBES   3
 #define PROBE_US (100 * KITH_MS)
 
-/* *ret is the link with this host's hardware address. -1 with errno. */
+/* Returns a packet socket, or -1 with errno. *ret receives the link's own hardware address. */
 static int open_link(unsigned link, struct sockaddr_ll *ret)
 {
     socklen_t size = sizeof(*ret);

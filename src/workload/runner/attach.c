@@ -14,7 +14,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-/* The socket gets its name once it accepts connections, because kithd looks for that name. -1 with errno. */
+/* The socket gets its final name only after listen(), because kithd polls for that name. Returns -1 with errno. */
 static int listen_in(int dir)
 {
     struct sockaddr_un at = {.sun_family = AF_UNIX};
@@ -31,7 +31,7 @@ static int listen_in(int dir)
     return -1;
 }
 
-/* False with errno: the time is over, or kithd stops the instance. */
+/* Returns false with errno on a timeout, or if kithd stops the instance. */
 static bool is_readable(int fd, int signals)
 {
     struct pollfd fds[] = {{.fd = fd, .events = POLLIN}, {.fd = signals, .events = POLLIN}};

@@ -18,7 +18,7 @@ int call_end_as(int number, int status)
     sigset_t all;
     if (number == 0)
         return status;
-    prctl(PR_SET_DUMPABLE, 0); /* the program has left its core file already */
+    prctl(PR_SET_DUMPABLE, 0); /* the program has already dumped its own core */
     signal(number, SIG_DFL);
     sigfillset(&all);
     raise(number);
@@ -26,7 +26,7 @@ int call_end_as(int number, int status)
     return 128 + number;
 }
 
-/* By a path that is short enough. -1 with errno. */
+/* Connects through /proc/self/fd, because the full path may not fit in sun_path. Returns -1 with errno. */
 static int reach(const char *box)
 {
     struct sockaddr_un to = {.sun_family = AF_UNIX};
@@ -43,7 +43,7 @@ static int reach(const char *box)
     return -1;
 }
 
-/* The words, and this process's three descriptors. False with errno. */
+/* Sends the arguments and this process's standard streams. Returns false with errno. */
 static bool ask(int fd, char **argv)
 {
     static char packet[INIT_CALL_MAX] = {INIT_CALL_RUN};
@@ -76,7 +76,7 @@ int call_run(const char *box, char **argv)
     sigset_t none;
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     sigemptyset(&none);
-    sigprocmask(SIG_SETMASK, &none, NULL); /* kithd ends this by a signal */
+    sigprocmask(SIG_SETMASK, &none, NULL); /* kithd stops this process with a signal */
     int fd = reach(box);
     if (fd < 0 || !ask(fd, argv)) {
         if (errno == ENOENT)

@@ -1,15 +1,17 @@
 #ifndef KITH_CMD_KITH_RUN_CALL_H
 #define KITH_CMD_KITH_RUN_CALL_H
 /*
- * `kith-run call BOX PROGRAM...` runs a program in the container whose directory is BOX, with this process's standard
- * input and output. kith-init starts it there (workload/runtime/init_call.h). The program and its descendants exit with
+ * `kith-run call BUNDLE PROGRAM...` runs a program in the container whose directory is BUNDLE, with this process's
+ * standard streams. kith-init starts it there (workload/runtime/init_call.h). The program and its descendants exit with
  * this process.
  */
 
-/* Ends as the program did; 127 and a line on stderr when it could not be run. */
+/* Returns the program's exit status, or dies by the same signal. If the program cannot be run, prints an error and
+ * returns 127. */
 int call_run(const char *box, char **argv);
 
-/* As a program ended that way; `signal` 0: by its status. Its parent is to see the same of this process. */
+/* Makes this process's parent see the same exit as a program had: raises `signal` or, if that is 0, returns
+ * `status`. */
 int call_end_as(int signal, int status);
 
 #endif

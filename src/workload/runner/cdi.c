@@ -11,7 +11,7 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
-/* These functions return what is wrong, or NULL. */
+/* The static functions that return a string return an error message, or NULL. */
 
 static const char *look_up(char **argv, struct cdi_edits *ret, struct arena *mem)
 {
@@ -107,7 +107,7 @@ static bool is_at_or_below(struct bytes path, struct bytes directory)
            (path.len == directory.len || path.data[directory.len] == '/');
 }
 
-/* Each goes before the first one that lies inside it. */
+/* Inserts each mount before the first mount that is nested in it. */
 static const char *add_mounts(struct container_plan *plan, struct arena *mem)
 {
     const struct cdi_edits *edits = &plan->cdi;

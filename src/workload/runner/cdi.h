@@ -1,10 +1,12 @@
 #ifndef KITH_RUNNER_CDI_H
 #define KITH_RUNNER_CDI_H
-/* Gives a container the devices that it names by CDI, such as nvidia.com/gpu=0 (workload/image/image_cdi.h). */
+/* Gives a container the devices that it requests through the Container Device Interface, such as nvidia.com/gpu=0
+ * (workload/image/image_cdi.h). */
 #include "workload/runtime/container.h"
 
-/* Adds their nodes, mounts, variables and hooks to a plan whose other devices and mounts are listed, and their groups
- * to `who`. A node or mount replaces one at the same path. 0, or CHILD_HOST and the reason in *why. */
+/* Adds the devices' nodes, mounts, variables and hooks to a plan that already lists its other devices and mounts,
+ * and their groups to `who`. A node or mount replaces one at the same path. Returns 0, or CHILD_HOST with the reason
+ * in `why`. */
 int cdi_apply(const struct container_spec *spec, struct container_plan *plan,
               struct container_user *who, struct arena *mem, char *why, size_t why_size);
 

@@ -19,16 +19,17 @@
 #include <unistd.h>
 
 #define SPARE_US                                                                                   \
-    (1 * KITH_SEC) /* kithd knows when the time is over; this is for when it cannot say so */
+    (1 *                                                                                           \
+     KITH_SEC) /* Margin after the timeout. kithd enforces the timeout, so this is only a fallback. */
 
 struct check {
     struct end end;
-    int status;         /* of the program, as waitpid() tells it */
-    kith_time until_us; /* KITH_NEVER: nobody said */
+    int status;         /* the program's wait status */
+    kith_time until_us; /* KITH_NEVER: no timeout */
     uint64_t open_files;
 };
 
-/* What kithd says beside the arguments. It is not for the program. */
+/* Reads kithd's settings from RUNDIR_CHECK, and hides that variable from the program. */
 static void read_told(struct check *c)
 {
     const char *text = getenv(RUNDIR_CHECK);
@@ -49,17 +50,17 @@ struct plan {
     pid_t parent;
 };
 
-/* In the child. */
+/* Runs in the child. */
 static int become_program(void *arg)
 {
     const struct plan *p = arg;
-    if (isatty(0)) { /* somebody types: `kith exec` */
+    if (isatty(0)) { /* an interactive `kith exec` */
         setsid();
         ioctl(0, TIOCSCTTY, 0);
     }
     const char *wrong = child_settle(p->who, p->dir, p->open_files, p->parent);
     if (wrong == NULL) {
-        environ = p->env; /* execvp() looks for the program in its PATH */
+        environ = p->env; /* so that execvp() searches the program's own PATH */
         execvp(p->argv[0], p->argv);
         wrong = p->argv[0];
     }
@@ -82,7 +83,7 @@ static char **program_env(struct arena *mem)
     return more;
 }
 
-/* Takes all that have ended. False: nobody is left. */
+/* Returns false if no child is left. */
 static bool reap(struct check *c)
 {
     for (;;) {
@@ -120,7 +121,7 @@ int check_run(const char *user, const char *dir, char **argv)
     char why[256] = "";
     sigset_t all, signals;
     pid_t parent = getppid();
-    /* Nothing but these is looked at: a script that ends its own group ("kill 0") does not mean this. */
+    /* Block all signals and handle only these two, so that a script's `kill 0` does not affect this process. */
     sigfillset(&all);
     sigprocmask(SIG_BLOCK, &all, NULL);
     sigemptyset(&signals);
@@ -141,7 +142,7 @@ int check_run(const char *user, const char *dir, char **argv)
     if (getppid() != parent)
         return 127;
     struct arena mem = {0};
-    char **own = environ; /* the child's is the same variable */
+    char **own = environ; /* the child shares this memory, and overwrites environ */
     struct plan plan = {.who = &who,
                         .dir = dir,
                         .argv = argv,

@@ -8,7 +8,8 @@
  * soon after the check's own timeout, which RUNDIR_CHECK gives.
  */
 
-/* Ends as the program did; 127 and a line on stderr when it could not be run. */
+/* Returns the program's exit status, or dies by the same signal. If the program cannot be run, prints an error and
+ * returns 127. */
 int check_run(const char *user, const char *dir, char **argv);
 
 #endif

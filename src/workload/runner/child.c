@@ -23,9 +23,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define STACK_BYTES (64 << 10) /* of a child until it is its program */
+#define STACK_BYTES (64 << 10) /* the child's stack until exec */
 
-/* UID:GID:GROUP,GROUP... False: it is a name. */
+/* Parses UID:GID:GROUP,GROUP... Returns false for anything else, such as a name. */
 static bool read_ids(const char *text, struct child_user *ret)
 {
     unsigned uid, gid, group;
@@ -68,7 +68,7 @@ int child_find_user(const char *user, struct child_user *ret, char *why, size_t 
     return 0;
 }
 
-/* What did not work, or NULL. */
+/* Returns an error message, or NULL. */
 static const char *become(const struct child_user *who)
 {
     if (!who->change)
@@ -100,7 +100,7 @@ static int open_folder(const char *path)
     return fd;
 }
 
-/* False, with the errno of the first failure. */
+/* Returns false with the errno of the first failure. */
 static bool make_all(const char *dir)
 {
     bool made = true;
@@ -123,7 +123,7 @@ static int make_folder(const char *dir, uid_t uid, gid_t gid, bool with_files, c
                        size_t why_size)
 {
     struct stat st;
-    int fd = open_folder(dir); /* it is there but for the first time */
+    int fd = open_folder(dir); /* it exists except at the first start */
     if (fd < 0 && make_all(dir))
         fd = open_folder(dir);
     bool failed = fd < 0 || fstat(fd, &st) < 0;
@@ -148,8 +148,9 @@ int child_make_root_directory(const char *dir, char *why, size_t why_size)
     return make_folder(dir, /* uid= */ 0, /* gid= */ 0, /* with_files= */ false, why, why_size);
 }
 
-/* exec() ends handlers, and what ignores a signal stays: SIGPIPE of this program, and two of libc's that posix_spawn()
- * leaves so, which sigaction() refuses. kithd has given back all others (launcher.c). */
+/* exec() resets handlers, but ignored signals stay ignored. Those are SIGPIPE, which kith-run ignores, and two
+ * internal signals of libc, which posix_spawn() leaves ignored and sigaction() refuses to change. kithd has reset
+ * all others (launcher.c). */
 static void default_signals(void)
 {
     static const uint64_t plain[8]; /* the kernel's struct sigaction, all zero: SIG_DFL */
@@ -161,7 +162,8 @@ static void default_signals(void)
     sigprocmask(SIG_SETMASK, &none, NULL);
 }
 
-/* The kernel takes a low value for a daemon that must live, and a high one for all of a container. */
+/* A negative score protects only the daemon, so reset it. A positive score applies to a whole enclosing container,
+ * so keep it. */
 static void accept_oom_killer(void)
 {
     char text[16] = "";
@@ -175,14 +177,14 @@ static void accept_oom_killer(void)
     close(fd);
 }
 
-/* What may not be given back (a daemon that is no root was started with it) stays. */
+/* Best effort: without root, some inherited settings cannot be reset. */
 static void give_back(uint64_t open_files)
 {
     const struct sched_param plain = {0};
     struct rlimit limit;
     sched_setscheduler(0, SCHED_OTHER, &plain);
     setpriority(PRIO_PROCESS, 0, 0);
-    syscall(SYS_ioprio_set, /* IOPRIO_WHO_PROCESS */ 1, 0, /* by the priority above */ 0);
+    syscall(SYS_ioprio_set, /* IOPRIO_WHO_PROCESS */ 1, 0, /* derived from the nice value */ 0);
     accept_oom_killer();
     if (open_files > 0 && getrlimit(RLIMIT_NOFILE, &limit) == 0 && open_files < limit.rlim_cur) {
         limit.rlim_cur = open_files;
@@ -201,7 +203,8 @@ const char *child_settle(const struct child_user *who, const char *dir, uint64_t
         return wrong;
     umask(022);
     default_signals();
-    if (!spawn_die_with(parent, SIGKILL)) /* a change of user takes this back, so it comes after */
+    /* After switching the user, which clears the parent-death signal. */
+    if (!spawn_die_with(parent, SIGKILL))
         _exit(127);
     return NULL;
 }
@@ -221,7 +224,7 @@ struct plan {
     bool is_own; /* the program is one of Kith's */
     pid_t parent;
     int out, err;     /* pipes to write to */
-    char failed[256]; /* by the child, in the memory that it shares: what did not work */
+    char failed[256]; /* error message, written by the child through the shared memory */
 };
 
 bool child_is_of_host(int error)
@@ -241,7 +244,8 @@ static void fail_child(struct plan *p, const char *what)
     _exit(status);
 }
 
-/* execvp has the kernel begin a new process image for each folder of PATH, also where no such file is. */
+/* Searches PATH with access(), because execvp() makes the kernel set up a new process image for each directory, even
+ * without such a file. */
 static void execute(char **argv)
 {
     char path[PATH_MAX];
@@ -256,7 +260,7 @@ static void execute(char **argv)
         }
         dir = dir[len] == ':' ? dir + len + 1 : NULL;
     }
-    execvp(argv[0], argv); /* knows what else there is to try, and what to say */
+    execvp(argv[0], argv); /* handles the remaining cases, and sets errno */
 }
 
 static int become_program(void *arg)
@@ -268,7 +272,7 @@ static int become_program(void *arg)
         fail_child(p, "cannot redirect the standard streams");
     if (confine_enter(p->confined) != 0)
         fail_child(p, "cannot enter its cgroup");
-    /* Kith may lie where the service's user is not let in, such as below /root. */
+    /* Kith may be installed where the service's user has no access, such as below /root. */
     int own = p->is_own ? open(p->argv[0], O_PATH | O_CLOEXEC) : -1;
     const char *wrong = child_settle(&p->who, p->dir, p->open_files, p->parent);
     if (wrong != NULL)
@@ -341,7 +345,7 @@ static int spawn(struct plan *p, pid_t *ret_pid, struct output_pipes *ret_output
         return CHILD_HOST;
     }
     p->parent = getpid();
-    char **own = environ; /* the child's is the same variable */
+    char **own = environ; /* the child shares this memory, and overwrites environ */
     pid_t pid = child_clone(become_program, p);
     environ = own;
     int error = errno;

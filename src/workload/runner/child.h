@@ -13,50 +13,51 @@
 #include <sys/types.h>
 
 /*
- * Starts the process of an intent, in the groups that confine it. *ret_output has its standard output
- * and error. 0: the program runs. CHILD_WRONG: what is to run cannot, such as a program that is not there. CHILD_HOST:
- * this host has not what any process needs, such as room on its disk. Then *why says what is wrong; a child that was
- * made is reaped, and *ret_pid is 0.
+ * child_start() starts the process of an intent in its cgroups. *ret_output receives its standard output and error.
+ *
+ * It returns 0 if the program runs, CHILD_INVALID for a problem of the service, such as a missing program, or
+ * CHILD_HOST for a problem of this host, such as a full disk. On failure `why` has the reason, any child has been
+ * reaped, and *ret_pid is unchanged.
  */
 enum { CHILD_WRONG = 1, CHILD_HOST };
 
 int child_start(const struct run_intent *intent, const struct confined *confined, pid_t *ret_pid,
                 struct output_pipes *ret_output, char *why, size_t why_size);
 
-/* Pipes for a child's standard output and error: *ret has the ends to read. False with errno. */
+/* Creates pipes for a child's standard output and error. *ret receives the read ends. Returns false with errno. */
 bool child_open_pipes(struct output_pipes *ret, int *ret_out, int *ret_err);
 
 #define CHILD_GROUPS_MAX 256
 
-/* Who a process will be. */
+/* The credentials of a child. */
 struct child_user {
-    bool change; /* false: stay who we are */
+    bool change; /* false: keep the current user */
     uid_t uid;
     gid_t gid, groups[CHILD_GROUPS_MAX];
     int groups_n;
 };
 
-/* By name, or as user_ids() or lib/base/own_user.h has it. 0, or 1 and *why says what is wrong. */
+/* `user` is a name, or in the format of user_ids() or lib/base/own_user.h. Returns 0, or 1 with the reason in `why`. */
 int child_find_user(const char *user, struct child_user *ret, char *why, size_t why_size);
-/* The user of an intent. */
+/* child_find_user() for the user of an intent. */
 int child_user_of(const struct run_intent *intent, struct child_user *ret, char *why,
                   size_t why_size);
 
-/* As posix_spawn() does: this process waits and lends its memory until a program has taken the child's place, or
- * `program` has returned its exit status. That costs a third of a fork. -1 with errno. */
+/* Like vfork(): the child shares this process's memory, and the parent is suspended until the child execs or
+ * `program` returns its exit status. That costs a third of a fork. Returns -1 with errno. */
 pid_t child_clone(int (*program)(void *arg), void *arg);
 
-/* Makes DATA/data/SERVICE/SLOT: the folders above can be passed through by anybody, the last one is the user's alone.
- * Existing files are handed over (handover.h). As child_start(). */
+/* Creates DATA/data/SERVICE/SLOT. The parent directories are searchable by all, and the last is private to the user.
+ * Existing files may get a new owner (handover.h). Returns as child_start(). */
 int child_make_directory(const char *dir, const struct child_user *who, char *why, size_t why_size);
-/* The same for a container: the directory is root's, and the files in it keep their owners. */
+/* The same for a container: root owns the directory, and the files in it keep their owners. */
 int child_make_root_directory(const char *dir, char *why, size_t why_size);
 
-/* What went wrong with this errno may well go right on another host. */
+/* True if this errno indicates a problem of the host, so that another host may succeed. */
 bool child_is_of_host(int error);
 
-/* In the child of `parent`, which it dies with: makes ready to become the program, in dir. open_files 0: as
- * it is. NULL, or what did not work, with errno. */
+/* Prepares a child for exec: enters `dir`, resets inherited settings, switches the user, and arranges to die with
+ * `parent`. open_files 0 keeps the current limit. Returns NULL, or an error message with errno set. */
 const char *child_settle(const struct child_user *who, const char *dir, uint64_t open_files,
                          pid_t parent);
 

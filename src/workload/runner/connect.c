@@ -27,7 +27,7 @@ static int enter(const char *pid)
     return rc;
 }
 
-/* -1 with errno. */
+/* Returns -1 with errno. */
 static int connect_to(const char *address, uint16_t port)
 {
     struct sockaddr_in four = {.sin_family = AF_INET, .sin_port = htons(port)};
@@ -66,7 +66,7 @@ int connect_run(const char *pid, const char *address, const char *port)
     int fd = -1;
 
     sigemptyset(&none);
-    sigprocmask(SIG_SETMASK, &none, NULL); /* kithd ends it by a signal */
+    sigprocmask(SIG_SETMASK, &none, NULL); /* kithd stops this process with a signal */
     if (enter(pid) == 0 && (fd = connect_to(address, number)) < 0)
         fd = connect_to("127.0.0.1", number);
     pid_t sender = fd >= 0 ? spawn_fork(SIGKILL) : -1;

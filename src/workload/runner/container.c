@@ -37,16 +37,16 @@
 #include <termios.h>
 #include <unistd.h>
 
-struct start { /* what the steps of a start have in common */
+struct start { /* state shared by the steps of a start */
     struct container_run *box;
     const struct run_intent *intent;
     struct arena *mem;
     char *data, *id;
-    char *writable; /* the directory of its writable layer, relative to the container's */
+    char *writable; /* directory of the writable layer, relative to the bundle */
     struct fetch_order order;
     struct container_network network;
-    int listener, input, output; /* for the container */
-    int errors;                  /* -1: they go to `output` */
+    int listener, input, output; /* the container's ends */
+    int errors;                  /* -1: standard error goes to `output` */
     char *why;
     size_t why_size;
 };
@@ -57,7 +57,7 @@ static int fail(const struct start *s, int rc, const char *what)
     return rc;
 }
 
-/* What a kith-run that was killed has left: its processes ended with it. */
+/* Deletes runc's state and the bundle, which a killed kith-run may also have left behind. */
 static void clean(const struct start *s)
 {
     char *runc = arena_printf(s->mem, "%s/runc", s->box->dir);
@@ -69,7 +69,8 @@ static void clean(const struct start *s)
     tool_remove(s->box->dir);
 }
 
-/* Those whose kith-run was killed, and that did not start here again: nobody has the lock of their run directories. */
+/* Removes the bundles of instances whose kith-run was killed and not restarted here, which shows in an unlocked run
+ * directory. */
 static void clean_others(struct container_run *b)
 {
     char *boxes = arena_printf(&b->mem, "%.*s", (int)(strrchr(b->dir, '/') - b->dir), b->dir);
@@ -81,7 +82,7 @@ static void clean_others(struct container_run *b)
             continue;
         int lock = rundir_lock(run);
         if (lock < 0 && errno != ENOENT)
-            continue; /* it runs */
+            continue; /* still running */
         snprintf(other.dir, sizeof other.dir, "%s/%s", boxes, e->d_name);
         clean(&(struct start){.box = &other, .mem = &b->mem, .id = e->d_name});
         if (lock >= 0)
@@ -91,7 +92,7 @@ static void clean_others(struct container_run *b)
         closedir(d);
 }
 
-/* ---- its folder ---- */
+/* ---- the bundle ---- */
 
 /* The layer that an earlier run left is reused if the version and the image are the same. */
 static int open_kept_layer(struct start *s)
@@ -142,15 +143,15 @@ static int make_folder(struct start *s)
         return fail(s, CHILD_HOST, work);
     if (access(upper, F_OK) == 0)
         return 0;
-    /* The container's / has the owner and mode of the upper one. */
+    /* The container's / gets the owner and mode of overlayfs's upper directory. */
     if (mkdir(upper, 0755) != 0 || stat(top_layer(s), &root) != 0 ||
         chmod(upper, root.st_mode & 07777) != 0 || chown(upper, root.st_uid, root.st_gid) != 0)
         return fail(s, CHILD_HOST, upper);
     return 0;
 }
 
-/* In a mount namespace of this process's own, so that nobody has to take it away. By relative paths: others could have
- * signs that mean something in the options. */
+/* Mounts in a private mount namespace, so that no cleanup is needed after a crash. The paths are relative, because
+ * absolute ones could contain characters that are special in mount options. */
 static int mount_root(const struct start *s)
 {
     uint32_t layers_n = s->box->image.layers_n;
@@ -290,7 +291,7 @@ static int open_terminal(struct start *s)
     s->output = ioctl(terminal, TIOCGPTPEER, O_RDWR | O_NOCTTY | O_CLOEXEC);
     if (s->output < 0 || tcgetattr(s->output, &mode) != 0)
         return 1;
-    mode.c_oflag &= ~(tcflag_t)ONLCR; /* the log has plain line ends */
+    mode.c_oflag &= ~(tcflag_t)ONLCR; /* no CRLF in the log */
     s->input = fcntl(s->output, F_DUPFD_CLOEXEC, 0);
     return s->input < 0 || tcsetattr(s->output, TCSANOW, &mode) != 0;
 }
@@ -336,7 +337,8 @@ static void close_open(int fd)
 
 /* ---- kith-init ---- */
 
-/* A socket in the container's folder, by a path that is short enough. The first connection is this process's. */
+/* Creates the control socket in the bundle, through /proc/self/fd to fit in sun_path. This process makes the first
+ * connection. */
 static int listen_for(struct start *s)
 {
     struct sockaddr_un at = {.sun_family = AF_UNIX};
@@ -353,7 +355,7 @@ static int listen_for(struct start *s)
     return rc != 0 ? CHILD_HOST : 0;
 }
 
-/* The last line that runc wrote about what went wrong. */
+/* Uses the last line of runc's log as the error. */
 static int say_runc(const struct start *s)
 {
     struct bytes log = rundir_read(s->box->dir, "log", s->mem);
@@ -394,7 +396,7 @@ static int run_runc(const struct start *s, pid_t *ret_pid)
     return status == 0 && *ret_pid > 0 ? 0 : say_runc(s);
 }
 
-/* ---- start and end ---- */
+/* ---- lifecycle ---- */
 
 static int make(struct start *s)
 {
@@ -470,13 +472,14 @@ int container_create(struct container_run *b, const char *dir, const struct run_
     close_open(s.errors);
     close_open(s.listener);
     if (rc != 0 && b->attached >= 0)
-        rc = CHILD_WRONG; /* its input cannot be sent to another host again */
+        /* No retry on another host, because the session's input cannot be replayed. */
+        rc = CHILD_WRONG;
     if (rc != 0)
         container_end(b, NULL);
     return rc;
 }
 
-/* Should the program not be there, kith-init has ended, too. */
+/* If the program cannot be executed, kith-init exits too. */
 int container_start(struct container_run *b, pid_t *ret_pid, struct output_pipes *ret_output,
                     char *why, size_t why_size)
 {

@@ -4,9 +4,9 @@
  * Runs a container instead of a program. runc creates it from an image (workload/runtime/images.h), for one run of an
  * instance.
  *
- * Its directory is DATA/boxes/INSTANCE/. Its writable layer is stored there and removed after the run; persistent data
- * belongs in volumes. Its file system is mounted only for kith-run and the container, so the mounts always disappear
- * with their last process. Its first process is kith-init, a child of kith-run.
+ * Its directory, the OCI bundle, is DATA/boxes/INSTANCE/. Its writable layer is stored there and removed after the run;
+ * persistent data belongs in volumes. Its file system is mounted only for kith-run and the container, so the mounts
+ * always disappear with their last process. Its first process is kith-init, a child of kith-run.
  *
  * A container in a stack keeps its writable layer between runs, as with Docker. That layer is in
  * DATA/writable/INSTANCE/ until the version changes or the instance leaves the host.
@@ -21,31 +21,31 @@
 #include <sys/types.h>
 
 struct container_run {
-    char dir[PATH_MAX]; /* empty: there is none */
+    char dir[PATH_MAX]; /* the bundle; empty if there is no container */
     int control;        /* to kith-init, see workload/runtime/init_call.h */
     pid_t pid;          /* of kith-init */
     bool direct;        /* the program replaces kith-init */
-    int input;          /* holds its standard input open; -1: it is not */
+    int input;          /* write end that keeps its standard input open, or -1 */
     struct output_pipes output;
-    int attached; /* to the session that has its standard streams; -1: there is none */
+    int attached; /* connection to the attached session (attach.h), or -1 */
     struct image image;
-    struct files *files;               /* given: what it finds in its own */
-    const struct run_secrets *secrets; /* given */
+    struct files *files;               /* set by the caller: files to write into the container */
+    const struct run_secrets *secrets; /* set by the caller */
     struct arena mem;
 };
 
 /*
- * Makes the container of an intent with an image, which is fetched first when the host does not have it; then
- * `signals`, a signalfd, is listened to, and any that kithd sends calls it off. `dir` is the run directory. Returns as
- * child_start().
+ * Creates the container, fetching its image first if needed. A signal from kithd on the signalfd `signals` cancels the
+ * fetch. `dir` is the run directory. Returns as child_start().
  */
 int container_create(struct container_run *b, const char *dir, const struct run_intent *intent,
                      int signals, fetch_tell *tell, char *why, size_t why_size);
-/* As child_start(), of the service's program in it. */
+/* Starts the service's program in the container. Returns as child_start(). */
 int container_start(struct container_run *b, pid_t *ret_pid, struct output_pipes *ret_output,
                     char *why, size_t why_size);
 
-/* After its last process: how the service's program ended, if kith-init has said so, and nothing is left of it. */
+/* Removes the container. Sets the optional *status to the program's exit status or negated signal, if kith-init has
+ * reported it. */
 void container_end(struct container_run *b, int64_t *status);
 
 #endif

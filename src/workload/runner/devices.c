@@ -14,7 +14,7 @@ struct search {
     const char *access;
 };
 
-/* The container has its own. */
+/* The container gets its own instances of these. */
 static bool is_private(const char *path)
 {
     static const char *const paths[] = {"/dev/pts", "/dev/ptmx", "/dev/shm", "/dev/mqueue",
@@ -70,7 +70,7 @@ int devices_find(const struct container_spec *spec, const struct container_devic
         const struct device_spec *d = &spec->devices[i];
         const char *path = arena_str(mem, d->host);
         if (path[0] != '/')
-            continue; /* cdi.h */
+            continue; /* a CDI name: see cdi.h */
         s.access = d->access.len > 0 ? arena_str(mem, d->access) : "rwm";
         if (!add_path(&s, path, d->at.len > 0 ? arena_str(mem, d->at) : path)) {
             snprintf(why, why_size, "this host has no device %s", path);

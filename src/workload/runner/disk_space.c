@@ -41,20 +41,20 @@ int clean_run(const char *data)
                           arena_printf(&mem, "%s/images", data),
                           arena_printf(&mem, "%" PRIu32, logs), NULL};
     execv(argv[0], argv);
-    fprintf(stderr, "removed %" PRIu32 " rotated logs\n",
-            logs); /* it is not installed: there are no images */
+    /* kith-image is not installed, so there are no images. */
+    fprintf(stderr, "removed %" PRIu32 " rotated logs\n", logs);
     arena_deinit(&mem);
     return 0;
 }
 
-#define BLOCK      512       /* of st_blocks */
-#define FOLDERS    32        /* open at a time */
-#define IDLE_CLASS (3 << 13) /* of ioprio_set(2): only when nobody else wants the disk */
+#define BLOCK      512       /* unit of st_blocks */
+#define FOLDERS    32        /* for nftw() */
+#define IDLE_CLASS (3 << 13) /* IOPRIO_CLASS_IDLE of ioprio_set(2) */
 #define LOWEST     19
 
-static uint64_t counted; /* nftw() hands nothing on */
+static uint64_t counted; /* nftw() has no context argument */
 
-/* A file with several names counts once in all, as long as these lie here. */
+/* Each hard link counts for an equal part of the file's size. */
 static int count(const char *path, const struct stat *st, int type, struct FTW *at)
 {
     (void)path;

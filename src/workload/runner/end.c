@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-/* Process 1 may also be a person's shell in a container. */
+/* Checks the name, because in a container process 1 may be a user's shell. */
 enum end_by end_sender(uint32_t pid)
 {
     char name[16] = "";
@@ -16,10 +16,10 @@ enum end_by end_sender(uint32_t pid)
     ssize_t got = read(fd, name, sizeof name - 1);
     close(fd);
     bool system = got > 0 && strncmp(name, "systemd", strlen("systemd")) == 0;
-    return system ? END_BY_SYSTEM : END_BY_HAND; /* "systemd-shutdown", too */
+    return system ? END_BY_SYSTEM : END_BY_HAND; /* also matches "systemd-shutdown" */
 }
 
-/* Those that a whole group hears: what does not know them ends by them, which is what is wanted. */
+/* These signals go to the whole group. They terminate a process without a handler, which is intended. */
 static bool is_for_group(int signal)
 {
     return signal == SIGTERM || signal == SIGINT || signal == SIGQUIT;
@@ -33,14 +33,14 @@ static kith_time grace_us(const struct end *e)
 static void kill_all(struct end *e, kith_time now_us)
 {
     if (!e->first_ended)
-        kill(-e->first, SIGKILL); /* whoever forks meanwhile is in it too */
+        kill(-e->first, SIGKILL); /* also covers processes that are being forked */
     procfs_signal_descendants(SIGKILL, /* but_group= */ 0);
     e->again_us = e->killing ? kith_time_min(2 * e->again_us, END_SELDOM_US) : END_AGAIN_US;
     e->killing = true;
     e->kill_us = now_us + e->again_us;
 }
 
-/* A handler may be installed just before the signal arrives, or be removed by it. So both sides are checked. */
+/* A handler may be installed just before the signal arrives, or be reset by it. So check both before and after. */
 static void signal_container(struct end *e, int signal)
 {
     bool unhandled = procfs_disposition_of(e->first, signal) == PROCFS_UNHANDLED;
@@ -63,7 +63,7 @@ static kith_time repeat_dropped(struct end *e, kith_time now_us)
 static void ask(struct end *e, int signal, enum end_by by, kith_time now_us)
 {
     bool group = is_for_group(signal);
-    /* A restarted kithd asks once more, and for many programs a second signal means "unfinished, at once". */
+    /* A restarted kithd repeats its request, but many programs treat a second signal as "exit immediately". */
     if (by == END_BY_KITHD && now_us < e->until_us)
         return;
     e->dropped = false;
@@ -83,7 +83,7 @@ void end_signal(struct end *e, int signal, enum end_by by)
     if (signal == SIGKILL)
         kill_all(e, now_us);
     else if (e->first_ended)
-        return; /* what is left has been told */
+        return; /* the remaining processes have been signalled */
     else if (is_for_group(signal) || signal == e->stop.signal)
         ask(e, signal, by, now_us);
     else if (by != END_BY_SYSTEM)

@@ -4,19 +4,21 @@
  * Stops all processes of one instance. kith-run adopts the orphans of its process, so all of them descend from kith-run
  * and can be found.
  *
- * On a stop request, from kithd or by hand:
+ * On a stop request, from kithd or a user:
  *
- * - TERM, INT and QUIT go to the first process and its group, as with systemd's KillMode=control-group. So they also
- *   reach a server behind `sh -c` or another wrapper that forwards no signals. Any other signal goes only to the first
- *   process, as with KillMode=mixed, because it would kill processes that do not handle it.
- * - A process that left the group (setsid) did so to avoid these signals: its parent stops it, in the order that it
- *   needs. It is signalled when the first process has exited, or after half of the grace period.
+ * - TERM, INT and QUIT go to the first process and its group, as with systemd's
+ *   KillMode=control-group. So they also reach a server behind `sh -c` or another wrapper that
+ *   forwards no signals. Any other signal goes only to the first process, as with KillMode=mixed,
+ *   because it would kill processes that do not handle it.
+ * - A process that left the group (setsid) did so to avoid these signals: its parent stops it, in
+ *   the order that it needs. It is signalled when the first process has exited, or after half of
+ *   the grace period.
  * - Processes that the first process leaves behind get the rest of the grace period.
- * - The kernel drops a signal to a container's process 1 that has no handler, as right after its start. Such a process
- *   gets the signal again when it has installed one.
+ * - The kernel drops a signal to a container's process 1 that has no handler, as right after its
+ *   start. Such a process gets the signal again when it has installed one.
  *
- * If the first process exits without a request, the remaining processes get TERM and have END_LEFT_US to exit. Then all
- * are killed, repeatedly and at growing intervals, until none is left.
+ * If the first process exits without a request, the remaining processes get TERM and have STOPPER_ORPHAN_US to exit.
+ * Then all are killed, repeatedly with backoff, until none is left.
  *
  * While the first process runs, only kithd ends the grace period (SIGKILL). Afterwards this module does too, so that no
  * process stays forever when kithd is gone.
@@ -26,42 +28,42 @@
 #include <sys/types.h>
 
 #define END_LEFT_US    (1 * KITH_SEC)
-#define END_GRACE_US   (10 * KITH_SEC) /* where nobody has said how long */
-#define END_SPARE_US   (1 * KITH_SEC)  /* kithd, which says why it kills, is to be first */
-#define END_AGAIN_US   (10 * KITH_MS)  /* to the second kill, then twice as long each time, */
-#define END_SELDOM_US  (5 * KITH_SEC)  /* up to this */
-#define END_HANDLER_US (100 * KITH_MS) /* between checks for that handler */
+#define END_GRACE_US   (10 * KITH_SEC) /* default grace period */
+#define END_SPARE_US   (1 * KITH_SEC)  /* lets kithd kill first, since it records the reason */
+#define END_AGAIN_US   (10 * KITH_MS)  /* delay before the second kill; doubles each time */
+#define END_SELDOM_US  (5 * KITH_SEC)
+#define END_HANDLER_US (100 * KITH_MS) /* interval of checks for process 1's signal handler */
 
 enum end_by {
     END_BY_KITHD,
     END_BY_HAND,
-    END_BY_SYSTEM, /* systemd, which tells every process itself: nothing is passed on */
+    END_BY_SYSTEM, /* systemd signals every process itself, so nothing is forwarded */
 };
 
-/* Of a signal that is not of kithd. */
+/* Classifies the sender of a signal that did not come from kithd. */
 enum end_by end_sender(uint32_t pid);
 
-struct end { /* a zeroed one with `first` is valid */
+struct end { /* set `first` and zero the rest */
     pid_t first;
-    struct stop_policy stop; /* of the instance; zero: not known */
-    bool boxed;              /* it is process 1 of a container, and the only one to get signals */
+    struct stop_policy stop; /* zero if unknown */
+    bool boxed;              /* `first` is a container's process 1, and only it gets stop signals */
     bool first_ended, killing;
-    int signal;         /* that it was last asked to end with; 0: never */
-    bool dropped;       /* by the kernel: the first process had no handler for it */
-    bool rest_told;     /* so was what has left the first one's group */
-    kith_time until_us; /* the grace of that */
-    kith_time rest_us;  /* when the rest is told at the latest; 0: not planned */
-    kith_time kill_us;  /* 0: not planned */
-    kith_time again_us; /* from the last kill to the next */
+    int signal;         /* the last stop signal; 0: none yet */
+    bool dropped;       /* the kernel dropped it, because `first` had no handler */
+    bool rest_told;     /* processes outside the group of `first` got it too */
+    kith_time until_us; /* end of the grace period */
+    kith_time rest_us;  /* deadline for signalling those other processes; 0: none */
+    kith_time kill_us;  /* next SIGKILL; 0: none */
+    kith_time again_us; /* current delay between kills */
 };
 
-/* Delivers a signal. SIGKILL means everything, at once. */
+/* Delivers a signal by the rules above. SIGKILL kills all processes immediately. */
 void end_signal(struct end *e, int signal, enum end_by by);
 
-/* The first process has ended, and something is left. */
+/* Call when the first process has exited and others remain. */
 void end_first(struct end *e);
 
-/* Does what is due. Returns when it wants the time again, or KITH_NEVER. */
+/* Sends the signals that are due. Returns the next deadline, or KITH_NEVER. */
 kith_time end_time(struct end *e);
 
 #endif

@@ -16,7 +16,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define TOLD_MAX 400 /* what kithd is told is shorter than RUNDIR_REPORT_MAX */
+#define TOLD_MAX 400 /* below RUNDIR_REPORT_MAX */
 
 static char self[PATH_MAX];
 
@@ -34,13 +34,13 @@ char *fetch_beside(struct arena *mem, const char *program)
 
 struct fetching {
     int lines, signals;
-    char line[TOLD_MAX]; /* the last one */
+    char line[TOLD_MAX]; /* the latest line */
     size_t len;
     bool ended, called_off;
     fetch_tell *tell;
 };
 
-/* A line is told when the next one begins: the last says why there is no image. */
+/* A line is reported as progress only when the next begins, because the last line is the error message. */
 static void take(struct fetching *f, const char *text, size_t len)
 {
     for (size_t i = 0; i < len; i++) {
@@ -57,7 +57,7 @@ static void take(struct fetching *f, const char *text, size_t len)
     }
 }
 
-/* Until it writes no more, or kithd wants something: that can only be the end. */
+/* Reads kith-image's output until EOF or a signal, which at this stage can only mean stop. */
 static void follow(struct fetching *f, pid_t pid)
 {
     for (;;) {
@@ -65,7 +65,8 @@ static void follow(struct fetching *f, pid_t pid)
         struct signalfd_siginfo s;
         struct pollfd fds[] = {{.fd = f->lines, .events = POLLIN},
                                {.fd = f->signals, .events = POLLIN}};
-        if (poll(fds, 2, f->ended ? 200 : -1) == 0) { /* no other line so soon */
+        /* No further output, so the line was progress. */
+        if (poll(fds, 2, f->ended ? 200 : -1) == 0) {
             f->tell(f->line);
             f->len = 0;
             f->ended = false;
@@ -123,7 +124,7 @@ int fetch_image(struct image *ret, const struct fetch_order *o, struct arena *me
     char *const argv[] = {fetch_beside(mem, "kith-image"), arena_printf(mem, "%s", o->store),
                           arena_str(mem, o->reference),
                           arena_printf(mem, "%llu", (unsigned long long)o->most_bytes), NULL};
-    /* The second time, should it be removed just now. */
+    /* Retry, because the sweep may remove the image right after the fetch. */
     for (int tries = 0; tries < 3; tries++) {
         if (images_find(ret, o->store, o->reference, mem)) {
             futimens(ret->lock_fd, NULL);

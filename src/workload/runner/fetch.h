@@ -3,12 +3,13 @@
 /* How kith-run gets an image or an artifact: from the host's store, or by running kith-image. */
 #include "workload/runtime/images.h"
 
-/* The path of a program that lies beside this one. */
+/* Returns the path of a program in the same directory as kith-run. */
 char *fetch_beside(struct arena *mem, const char *program);
-/* Has to come first. From another mount namespace, /proc/self/exe reads as a path outside of a chroot. */
+/* Records kith-run's own path. Call it first: in another mount namespace, /proc/self/exe resolves to a path outside
+ * a chroot. */
 void fetch_locate(void);
 
-/* Tells kithd what an instance that does not run yet waits for. */
+/* Reports to kithd what a starting instance is waiting for. */
 typedef void fetch_tell(const char *text);
 
 struct fetch_order {
@@ -16,18 +17,19 @@ struct fetch_order {
     struct bytes reference;
     struct bytes login; /* see core/wire/registry_login.h; empty: none */
     uint64_t most_bytes;
-    int signals; /* a signalfd: any that kithd sends calls it off */
+    int signals; /* a signalfd; any signal but SIGCHLD cancels the fetch */
     fetch_tell *tell;
 };
 
-/* From now on an artifact is fetched with no more reach than this service has in private networks. */
+/* Restricts later artifact downloads to the private networks that this service may reach. */
 void fetch_confine(const struct run_intent *intent);
 
-/* 0: it is there and held; what *ret points to lies in mem. Else as child_start(). */
+/* Fetches the image unless the store has it, and locks it against removal. *ret points into `mem`. Returns as
+ * child_start(). */
 int fetch_image(struct image *ret, const struct fetch_order *o, struct arena *mem, char *why,
                 size_t why_size);
 
-/* The seccomp filter for a container with these capabilities, in mem. 0, or as child_start(). */
+/* Gets the seccomp filter for a container with these capabilities, in `mem`. Returns as child_start(). */
 int fetch_seccomp(struct bytes *ret, const struct fetch_order *o, uint64_t capabilities,
                   struct arena *mem, char *why, size_t why_size);
 

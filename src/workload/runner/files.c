@@ -15,7 +15,7 @@
 #define MODE        0644
 #define FOLDER_MODE 0755
 
-/* 0, or 1 with errno. */
+/* Returns 0, or 1 with errno. */
 static int fill(const struct files *f, const struct file_spec *file, int fd)
 {
     for (size_t at = 0; at < file->text.len;) {
@@ -28,7 +28,7 @@ static int fill(const struct files *f, const struct file_spec *file, int fd)
            fchmod(fd, file->mode != 0 ? file->mode : MODE) != 0;
 }
 
-/* 0, or 1 with errno. */
+/* Returns 0, or 1 with errno. */
 static int put_into(const struct files *f, const struct file_spec *file, int parent,
                     const char *name)
 {
@@ -45,7 +45,7 @@ static int put_into(const struct files *f, const struct file_spec *file, int par
     return rc;
 }
 
-/* 0, or as child_start(). */
+/* Returns as child_start(). */
 static int put(const struct files *f, const struct file_spec *file, char *why, size_t why_size)
 {
     const struct beneath_owner owner = {f->who.uid, f->who.gid, FOLDER_MODE};

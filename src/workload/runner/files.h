@@ -13,23 +13,23 @@
 
 #include <limits.h>
 
-struct files {             /* a zeroed one is valid, and has none */
+struct files {             /* a zeroed struct has no files */
     const char *dir;       /* the run directory */
-    char folder[PATH_MAX]; /* that the paths are in */
-    bool boxed;            /* which is the root of a container */
-    struct child_user who; /* whose the files are */
-    struct run_files all;  /* as they were written; in mem */
+    char folder[PATH_MAX]; /* directory that the paths are relative to */
+    bool boxed;            /* `base` is the root of a container */
+    struct child_user who; /* owner of the files */
+    struct run_files all;  /* as last read from the run directory; in mem */
     struct arena mem;
 };
 
-/* `dir` is given. Writes all files that the run directory tells of into a process's folder, which is made, or into a
- * container. 0, or as child_start(). */
+/* These write all files listed in the run directory f->dir, which the caller sets: into the process's data
+ * directory, which is created if needed, or into a container. They return as child_start(). */
 int files_begin(struct files *f, const struct run_intent *intent, char *why, size_t why_size);
 int files_begin_in_container(struct files *f, const char *root, uid_t uid, gid_t gid, char *why,
                              size_t why_size);
 
-/* Writes those that are others by now. Returns a bit for each, by its place in f->all. What could not be written is as
- * it was, and *why says why the last of them. */
+/* Rewrites the files that have changed. Returns a bitmask of them, by index in f->all. A file that cannot be written
+ * keeps its previous contents, and `why` has the last error. */
 uint32_t files_renew(struct files *f, char *why, size_t why_size);
 
 void files_end(struct files *f);

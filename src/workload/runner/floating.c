@@ -23,8 +23,8 @@
 #define LIFETIME_S    3
 #define EXPIRY_S      (LIFETIME_S + 2) /* the kernel looks for expired addresses once a second */
 #define UNHEALTHY_MAX 5                /* checks in a row */
-#define ANNOUNCEMENTS 5                /* one a second at first, */
-#define ANNOUNCE_S    30               /* then for switches that missed those */
+#define ANNOUNCEMENTS 5                /* initial ARP announcements, one per second */
+#define ANNOUNCE_S    30 /* interval of later announcements, for switches that missed those */
 #define HOOK_S        60
 #define CHECK_US      500000
 
@@ -52,7 +52,7 @@ static bool fail(const char *format, ...)
     return false;
 }
 
-/* False: it is to stop. */
+/* Returns false on SIGTERM. */
 static bool pause_until(kith_time until_us)
 {
     kith_time left_us = until_us > clock_now_us() ? until_us - clock_now_us() : 0;
@@ -112,7 +112,7 @@ static void take_route(void *arg, uint16_t type, struct bytes payload)
     netlink_get_fixed(attributes, RTA_OIF, &route->link, sizeof(route->link));
 }
 
-/* Holding an address that the host has for itself would make it expire. */
+/* Refuses an address that the host already uses, because giving it a lifetime would make it expire. */
 static bool choose_link(struct floating *f, const char *interface)
 {
     struct rtmsg header = {.rtm_family = (uint8_t)f->family, .rtm_dst_len = (uint8_t)(f->size * 8)};
@@ -130,7 +130,8 @@ static bool choose_link(struct floating *f, const char *interface)
                       : fail("this host has no route to %s: name the --interface", f->text);
 }
 
-/* A deprecated address is not chosen as the source of the host's own connections. 0, or an errno. */
+/* The address is marked deprecated, so that it is not the source of the host's own connections. Returns 0 or an
+ * errno. */
 static int set_address(struct floating *f, bool present)
 {
     struct ifaddrmsg header = {.ifa_family = (uint8_t)f->family,
@@ -170,7 +171,8 @@ static bool start_hook(const struct floating *f, pid_t *ret)
     return !error || fail("cannot run the hook %s: %s", f->hook, strerror(error));
 }
 
-/* *hook becomes 0 when it has succeeded. kith-run kills one that is left. */
+/* Returns false if the hook has failed or timed out. Sets *hook to 0 once it has exited. kith-run kills a hook that
+ * is left running. */
 static bool hook_may_succeed(const struct floating *f, pid_t *hook, unsigned seconds)
 {
     int status;
@@ -181,7 +183,7 @@ static bool hook_may_succeed(const struct floating *f, pid_t *hook, unsigned sec
     return status == 0 || fail("the hook %s has failed", f->hook);
 }
 
-/* ---- holding it ---- */
+/* ---- holding the address ---- */
 
 /* Returns the exit status. */
 static int hold(struct floating *f)

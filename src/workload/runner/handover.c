@@ -16,7 +16,7 @@
 
 #define DEPTH_MAX 512
 
-struct linked_file { /* one with several names */
+struct linked_file { /* a file with several hard links */
     TREE_ENTRY(linked_file) place;
     ino_t inode;
     nlink_t names, seen;
@@ -77,7 +77,7 @@ static int change_owner(struct handover *h, int fd, const struct stat *st, const
     struct linked_file key = {.inode = st->st_ino};
 
     (void)name;
-    errno = EAGAIN; /* it was linked after the names were counted */
+    errno = EAGAIN; /* a hard link was added after the count */
     if (has_several_names(st) && !TREE_FIND(linked_tree, &h->linked, &key))
         return 1;
     return fchownat(fd, "", h->uid, h->gid, AT_EMPTY_PATH) != 0;

@@ -2,7 +2,7 @@
 #include "lib/os/clock.h"
 #include <signal.h>
 
-/* A call to the container by this program, which needs nothing of the instance's outside of it. */
+/* Runs the hook through `kith-run call`, which needs neither the instance's user nor its environment on the host. */
 static struct run_intent call_intent(const struct run_intent *intent, const struct hook_spec *hook,
                                      const char *box, struct arena *mem)
 {
@@ -33,7 +33,7 @@ struct run_intent hook_intent(const struct run_intent *intent, const struct hook
 bool hook_holds(struct stop_hook *h, const struct run_intent *intent, const char *box,
                 const struct confined *confined, int signal, char *why, size_t why_size)
 {
-    const struct confined of_box = {0}; /* its program is in the container's */
+    const struct confined of_box = {0}; /* the hook itself runs in the container's cgroups */
     struct arena mem = {0};
     int last = intent->stop.signal != 0 ? intent->stop.signal : SIGTERM;
     why[0] = '\0';

@@ -7,25 +7,25 @@
 #include "workload/runner/child.h"
 #include "workload/runner/end.h"
 
-struct stop_hook { /* a zeroed one is valid */
+struct stop_hook { /* zero-initialize */
     bool begun;
-    pid_t pid;                 /* 0: it does not run */
-    struct output_pipes pipes; /* for the caller to take, once it has begun */
-    int signal;                /* that waits */
+    pid_t pid;                 /* 0: not running */
+    struct output_pipes pipes; /* the caller takes these over once the hook has started */
+    int signal;                /* the deferred stop signal */
     kith_time until_us;
 };
 
-/* The same with another program. `box` is the folder of the instance's container, in which it is to run, or NULL. */
+/* Derives the intent that runs a hook. `bundle` is the directory of the container to run it in, or NULL. */
 struct run_intent hook_intent(const struct run_intent *intent, const struct hook_spec *hook,
                               const char *box, struct arena *mem);
 
-/* kithd wants this signal delivered. True: that is for later. False: it is to be delivered now; *why is not empty where
- * the program could not be started. */
+/* Call for a signal from kithd. Starts the hook if needed, and returns true if the signal must wait for it.
+ * Otherwise deliver the signal now; `why` is then non-empty if the hook could not be started. */
 bool hook_holds(struct stop_hook *h, const struct run_intent *intent, const char *box,
                 const struct confined *confined, int signal, char *why, size_t why_size);
-/* A child has ended. True: it was the program, and the signal is due. */
+/* Call when a child has exited. Returns true if it was the hook, so that the deferred signal is due. */
 bool hook_ended(struct stop_hook *h, pid_t pid);
-/* Ends it when its time is over. Returns when that is, or KITH_NEVER. */
+/* Kills the hook after its timeout. Returns the next deadline, or KITH_NEVER. */
 kith_time hook_time(const struct stop_hook *h);
 
 #endif

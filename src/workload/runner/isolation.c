@@ -30,7 +30,8 @@ static bool is_same_file(const char *a, const char *b)
            one.st_ino == two.st_ino;
 }
 
-/* Mounts a copy of /etc/FILE that has one more line. A program that needs the line says so itself if this fails. */
+/* Bind-mounts a copy of /etc/FILE with one more line. Errors are ignored: a program that needs the line reports its
+ * own. */
 static void add_line(const struct isolation *i, const char *file, const char *line,
                      struct arena *mem)
 {

@@ -23,10 +23,10 @@ struct isolation {
     struct arena mem;
 };
 
-/* Moves this process into a mount namespace from which no mount reaches the host. False with errno. */
+/* Moves this process into a mount namespace from which no mount propagates to the host. Returns false with errno. */
 bool isolation_unshare(void);
 
-/* Does nothing for containers and other users. As child_start(). */
+/* Only affects a plain process with a dedicated user id. Returns as child_start(). */
 int isolation_begin(struct isolation *ret, const struct run_intent *intent, const char *dir,
                     char *why, size_t why_size);
 

@@ -6,7 +6,7 @@
 #include <sys/timerfd.h>
 #include <unistd.h>
 
-/* Setting the time also takes back that the last one is over. */
+/* Setting the timer also clears its previous expiration. */
 static bool wait_until(struct run_lease_watch *l, kith_time until_us)
 {
     struct itimerspec at = {
@@ -31,7 +31,7 @@ bool run_lease_begin(struct run_lease_watch *l, kith_time until_us)
            (until_us == LEASE_UNLIMITED ? wait_unlimited(l) : wait_until(l, until_us));
 }
 
-/* As kithd last wrote it; 0: it did not. */
+/* Returns the expiry that kithd last wrote, or 0. */
 static kith_time read_until(const char *dir)
 {
     struct arena mem = {0};
@@ -66,6 +66,6 @@ enum run_lease_due run_lease_look(struct run_lease_watch *l, const char *dir, ki
         return RUN_LEASE_OVER;
     }
     l->over = true;
-    wait_until(l, now_us + KITH_SEC); /* until nothing is left */
+    wait_until(l, now_us + KITH_SEC); /* repeat until all processes are gone */
     return RUN_LEASE_KILL;
 }

@@ -12,20 +12,22 @@
 #include "lib/base/time.h"
 #include <stdbool.h>
 
-#define RUN_LEASE_POLL (3 * KITH_SEC) /* while it is LEASE_UNLIMITED; shorter than FENCING_GRACE */
+/* Interval while the lease is LEASE_UNLIMITED; shorter than FENCING_GRACE. */
+#define RUN_LEASE_POLL (3 * KITH_SEC)
 
 struct run_lease_watch {
-    int fd;             /* readable when there is something to do; -1: it needs no lease */
-    kith_time until_us; /* the next time */
-    bool over;          /* it was told to end */
+    int fd;             /* a timerfd; -1 if the instance needs no lease */
+    kith_time until_us; /* when the timer fires */
+    bool over;
     bool unlimited;
 };
 
 enum run_lease_due { RUN_LEASE_GOES_ON, RUN_LEASE_OVER, RUN_LEASE_KILL };
 
-/* until_us 0: it needs none. False, with errno: it cannot be watched, so nothing may be started. */
+/* until_us is 0 if no lease is needed. Returns false with errno if the timer cannot be set; the instance must not
+ * start then. */
 bool run_lease_begin(struct run_lease_watch *l, kith_time until_us);
-/* To be called when fd is readable. */
+/* Call when fd is readable. */
 enum run_lease_due run_lease_look(struct run_lease_watch *l, const char *dir, kith_time grace_us);
 
 #endif

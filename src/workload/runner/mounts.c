@@ -25,7 +25,7 @@ struct preparation {
     const struct mounts_order *order;
     struct arena *mem;
     unsigned staged; /* entries on the staging tmpfs */
-    int slot;        /* its data directory; -1: no mount has needed it yet */
+    int slot;        /* the slot's data directory; -1 until a mount needs it */
 };
 
 static int fail(const struct preparation *p, int rc, const char *what, const char *path)
@@ -34,7 +34,7 @@ static int fail(const struct preparation *p, int rc, const char *what, const cha
     return rc;
 }
 
-/* A new name on the staging tmpfs, which is mounted on first use. NULL with errno. */
+/* Returns a new path on the staging tmpfs, which is mounted on first use, or NULL with errno. */
 static char *stage(struct preparation *p)
 {
     char *dir = arena_printf(p->mem, "%s/" STAGING, p->order->box);
@@ -49,7 +49,7 @@ static const char *bind_options(bool read_only)
     return read_only ? "rbind,ro,rro" : "rbind"; /* rro: also the mounts below it */
 }
 
-/* Mounts what `fd` is on the staging tmpfs, where nobody can replace it before runc opens m->source. Closes fd. */
+/* Bind-mounts `fd` on the staging tmpfs, where it cannot be swapped before runc opens m->source. Closes fd. */
 static int pin(struct preparation *p, int fd, struct container_mount *m)
 {
     struct stat st;
@@ -65,7 +65,7 @@ static int pin(struct preparation *p, int fd, struct container_mount *m)
     return rc;
 }
 
-/* Replaces m->source by what is at `subpath` below it. */
+/* Replaces m->source by its `subpath`. */
 static int narrow(struct preparation *p, struct container_mount *m, struct bytes subpath)
 {
     const char *path = arena_str(p->mem, subpath);
@@ -96,7 +96,7 @@ static int fail_volume(const struct preparation *p, struct bytes at)
     return CHILD_WRONG;
 }
 
-/* Other services may use a `shared` volume. It changes its owner only for a writer that has a user id of its own. */
+/* Other services may use a `shared` volume, so its owner changes only for a writer with a dedicated user id. */
 static int mount_volume(struct preparation *p, int files, bool shared, bool read_only,
                         struct container_mount *m)
 {
@@ -209,13 +209,13 @@ static int prepare_host(struct preparation *p, const struct mount_spec *spec,
     if (tool_wait((char *[]){"mkdir", "-p", "--", path, NULL}, NULL, 0) == 0)
         return 0;
     char *missing = arena_printf(p->mem, "%s", path);
-    /* For errno: where the path ends, the system call fails as the program did. */
+    /* To get an errno, repeat the failed mkdir on the first missing component. */
     while (mkdir(missing, 0755) != 0 && errno == ENOENT && strrchr(missing, '/') > missing)
         *strrchr(missing, '/') = '\0';
     return fail(p, CHILD_HOST, "cannot create", path);
 }
 
-/* The files get the present time: the archive has none, so that its digest depends on the contents alone. */
+/* The files get the current time. The archive has no timestamps, so that its digest depends only on the contents. */
 static int unpack(struct preparation *p, const struct mount_spec *spec, char *dir)
 {
     char *blob = storage_blob_path(p->mem, p->order->data, spec->content);
@@ -333,9 +333,9 @@ static int prepare_hostname(struct preparation *p, struct container_mount *m)
     return 0;
 }
 
-/* ---- all of them ---- */
+/* ---- all mounts ---- */
 
-/* A mount point is longer than those above it. Stable, so that the later of two equal ones wins. */
+/* Sorts by path length, which puts parents first. Stable, so that the later of two equal mount points wins. */
 static void sort_outer_first(struct container_mount *all, uint32_t n)
 {
     for (uint32_t i = 1; i < n; i++) {
@@ -356,7 +356,8 @@ int mounts_prepare(const struct mounts_order *o, const struct container_mount **
         arena_array(o->mem, 1 + spec->volumes_n + spec->mounts_n, sizeof *all);
     uint32_t order[CONTAINER_SPEC_VOLUMES_MAX_ITEMS], n = 0;
     int rc = spec->hostname.len > 0 ? prepare_hostname(&p, &all[n++]) : 0;
-    container_volume_order(spec, order); /* the outer one is filled before one is made in it */
+    /* Fill an outer volume before creating another inside it. */
+    container_volume_order(spec, order);
     for (uint32_t i = 0; rc == 0 && i < spec->volumes_n; i++)
         rc = prepare_path(&p, &spec->volumes[order[i]], &all[n++]);
     for (uint32_t i = 0; rc == 0 && i < spec->mounts_n; i++)

@@ -15,17 +15,16 @@ struct mounts_order {
     const struct run_intent *intent; /* mount_spec.volume has the id of a named volume */
     const struct run_secrets *secrets;
     const struct container_user *user;
-    const char *data; /* the daemon's directory */
-    const char *box;  /* the container's directory */
-    const char *root; /* its files, mounted */
-    const char
-        *content; /* where shipped files are unpacked: they last as long as its writable layer */
+    const char *data;    /* the daemon's directory */
+    const char *box;     /* the container's directory */
+    const char *root;    /* the container's mounted root */
+    const char *content; /* where uploaded files are unpacked; removed with the writable layer */
     struct arena *mem;
     char *why;
     size_t why_size;
 };
 
-/* The caller is in its own mount namespace. 0 with the list in mem, or as child_start(). */
+/* The caller must be in its own mount namespace. The list is allocated in o->mem. Returns as child_start(). */
 int mounts_prepare(const struct mounts_order *o, const struct container_mount **ret,
                    uint32_t *ret_n);
 

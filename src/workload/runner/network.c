@@ -26,7 +26,7 @@ static int open_namespace(void)
     return open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC);
 }
 
-/* Its inner end is created in the namespace, because moving a link is slow. */
+/* The inner end is created directly in the namespace, because moving a link is slow. */
 static int add_pair(struct netlink *n, const char *name, const struct network_start *net, int netns)
 {
     netdev_begin(n, RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL, name);
@@ -56,7 +56,7 @@ static int set_up_outside(const struct network_start *net, int netns)
     snprintf(name, sizeof name, NETDEV_VETH "%08x", net->address);
     if (!error)
         error = add_pair(&n, name, net, netns);
-    /* Unsent data keep the namespace of the previous container with this address, and its pair. */
+    /* Unsent data can keep alive the namespace and veth pair of the previous container with this address. */
     if (error == EEXIST && !(error = netdev_delete(&n, name)))
         error = add_pair(&n, name, net, netns);
     if (!error)

@@ -13,16 +13,16 @@
 #include <sys/types.h>
 
 struct container_network {
-    int fd;                  /* of the namespace; -1: it has the host's */
-    const char *netns;       /* a path to it, while fd is open; NULL: likewise */
-    const char *resolv_conf; /* the file that it mounts */
+    int fd;                  /* of the namespace; -1 for the host's network */
+    const char *netns;       /* path to the namespace while fd is open, or NULL */
+    const char *resolv_conf; /* the file to mount as /etc/resolv.conf */
     bool owns_resolv_conf;
 };
 
-/* `data` is kithd's data directory, and `dir` the container's. 0, or CHILD_HOST with the reason in *why. */
+/* `data` is kithd's data directory, and `dir` the container's. Returns 0, or CHILD_HOST with the reason in `why`. */
 int network_open(struct container_network *ret, const struct run_intent *intent, const char *data,
                  const char *dir, struct arena *mem, char *why, size_t why_size);
-/* Once runc has joined the namespace, or has failed. Fine with a zeroed one. */
+/* Call once runc has joined the namespace, or has failed. Accepts a zeroed struct. */
 void network_close(struct container_network *n);
 
 /* Marks the sockets of a confined service (core/control/network/confining.h), before its program starts. A plain

@@ -13,8 +13,8 @@
 #define DRAIN_CHUNKS 256       /* a process outside of the instance may keep writing to a pipe */
 #define OWN_SIZE     (4 << 20) /* the retention for a process of the daemon itself, such as HAProxy */
 #define STDIO_BYTES  1024      /* the smallest output buffer of a C library */
-/* Waking up for every line would cost more than printing it. After a burst of small reads, the pipes get a moment to
- * fill. It is shorter than a program needs to fill one line by line. */
+/* Waking up for every line would cost more than printing it. So after a burst of small reads, pause to let the pipes
+ * fill. The pause is too short for a program to fill a pipe line by line. */
 #define SMALL_READ  (8 << 10)
 #define BURST_READS 16
 #define BURST_US    (2 * KITH_MS)
@@ -61,7 +61,7 @@ static void write_held(struct output *o, struct output_pipe *p)
     buf_reset(&p->held);
 }
 
-/* One shot at a time: a level-triggered descriptor would keep its old place in the list of ready ones. */
+/* EPOLLONESHOT, because a level-triggered descriptor would keep its old position in the ready list. */
 static void watch_pipe(const struct output *o, struct output_pipe *p, int operation)
 {
     epoll_ctl(o->epoll_fd, operation, p->fd,
@@ -114,7 +114,7 @@ static void add_pipe(struct output *o, int fd, enum log_stream stream)
         return;
     while (p->open && p < o->pipes + OUTPUT_PIPES - 1)
         p++;
-    if (p->open) { /* that of an earlier hook, which has left a process behind */
+    if (p->open) { /* all slots are in use: evict the pipe of an earlier hook's leftover process */
         (void)read_pipe(o, p);
         output_note(o, "warning",
                     "too many hooks have left processes behind: closing the output of one");
@@ -132,7 +132,7 @@ void output_add(struct output *o, struct output_pipes *pipes)
     *pipes = (struct output_pipes){-1, -1};
 }
 
-/* ---- turns ---- */
+/* ---- event loop ---- */
 
 int output_fd(const struct output *o)
 {

@@ -13,7 +13,7 @@
 #define OUTPUT_PIPES   8
 #define OUTPUT_HOLD_US (200 * KITH_MS)
 
-/* Non-blocking descriptors of what a process prints; -1: none. */
+/* Non-blocking read ends of a process's standard output and error; -1: none. */
 struct output_pipes {
     int out, err;
 };
@@ -31,14 +31,14 @@ struct output {
     struct outlog *log;
     int epoll_fd;
     struct output_pipe pipes[OUTPUT_PIPES];
-    kith_time burst_us; /* since when `small_reads` counts */
+    kith_time burst_us; /* start of the window that `small_reads` counts */
     uint32_t small_reads;
     kith_time paused_until_us;
 };
 
-/* `dir` is the run directory, and is borrowed. False with errno: it cannot be written. */
+/* `dir` is the run directory, and is borrowed. Returns false with errno if the log cannot be opened. */
 bool output_open(struct output *o, const char *dir);
-/* Also of a zeroed one. */
+/* Accepts a zeroed struct. */
 void output_close(struct output *o);
 
 /* Takes the descriptors over, and sets them to -1. */

@@ -81,21 +81,22 @@ static int probe_program(struct probe_run *p)
     struct bytes artifact = procenv_artifact(&p->mem, &p->intent.artifact);
     if (child_user_of(&p->intent, &who, p->why, sizeof p->why) != 0)
         return CHILD_HOST;
-    /* Where any other program is depends on the instance's environment and data. */
+    /* The location of any other program depends on the instance's environment and data. */
     if (program[0] == '/' && strstr(program, "${") == NULL && !is_program(p, program))
         return lacks(p, program);
     fetch_confine(&p->intent);
     return artifact.len > 0 ? fetch(p, artifact) : 0;
 }
 
-/* Tries it with an empty cgroup. */
+/* Tests socket marking on an empty cgroup. */
 static int probe_mark(struct probe_run *p)
 {
     struct confined group = {0};
     pid_t own = getpid();
     if (!p->intent.network.mark_required)
         return 0;
-    memcpy(&p->intent.instance, &own, sizeof own); /* names the cgroup: probes run side by side */
+    /* A unique cgroup name, since probes run concurrently. */
+    memcpy(&p->intent.instance, &own, sizeof own);
     int rc = network_confine(&p->intent, &group, /* container= */ 0, p->why, sizeof p->why);
     confine_remove(&group);
     return rc;

@@ -14,7 +14,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define AGAIN_US (1 * KITH_SEC) /* it is told to end again */
+#define AGAIN_US (1 * KITH_SEC)
 
 void reload_tell(struct reload *r, const struct files *f, uint32_t changed, pid_t first)
 {
@@ -39,7 +39,7 @@ static bool is_same(const struct hook_spec *a, const struct hook_spec *b)
     return same;
 }
 
-/* The next one; all files that name it are served by it. NULL: none is due. */
+/* Returns the next pending command, and clears the bits of all files that share it. NULL if there is none. */
 static const struct hook_spec *take(struct reload *r, const struct files *f)
 {
     const struct hook_spec *next = NULL;
@@ -116,7 +116,7 @@ kith_time reload_time(struct reload *r)
         return KITH_NEVER;
     kith_time now_us = clock_now_us();
     if (now_us >= r->until_us) {
-        kill(r->pid, SIGRTMIN); /* with all that it started */
+        kill(r->pid, SIGRTMIN); /* also kills the command's descendants */
         r->until_us = now_us + AGAIN_US;
     }
     return r->until_us;

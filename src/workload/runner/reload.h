@@ -10,22 +10,23 @@
 
 #define RELOAD_SAID_MAX 256
 
-struct reload {                /* zeroed but for `pipes`, which are -1 */
-    uint32_t due;              /* a bit for each file whose command is still to run */
-    pid_t pid;                 /* 0: none runs */
-    struct output_pipes pipes; /* for the caller to take after reload_go() */
+struct reload {                /* zero-initialize, with `pipes` set to -1 */
+    uint32_t due;              /* bitmask of the files whose command is pending */
+    pid_t pid;                 /* 0: no command is running */
+    struct output_pipes pipes; /* the caller takes these over after reload_start_next() */
     kith_time until_us;
-    char name[64]; /* of its program */
+    char name[64]; /* the running command's argv[0] */
 };
 
-/* These files (files_renew()) are others: `first`, the instance's first process, gets their signals. */
+/* Sends the signals of the `changed` files (files_renew()) to the instance's first process, and queues their
+ * commands. */
 void reload_tell(struct reload *r, const struct files *f, uint32_t changed, pid_t first);
 
-/* Starts what is due next, unless something runs. */
+/* Starts the next pending command, unless one is running. */
 void reload_go(struct reload *r, const struct files *f, const struct run_intent *intent);
-/* A child has ended. True: it was the command, and *said is not empty where it failed. */
+/* Call when a child has exited. Returns true if it was the command; `error` is then non-empty if it failed. */
 bool reload_ended(struct reload *r, pid_t pid, int status, char said[RELOAD_SAID_MAX]);
-/* Ends it when its time is over. Returns when that is, or KITH_NEVER. */
+/* Kills the command after its timeout. Returns the next deadline, or KITH_NEVER. */
 kith_time reload_time(struct reload *r);
 
 #endif

@@ -8,7 +8,7 @@
  * when kithd closes its end.
  */
 
-/* `argv` is NULL at its end. The exit status. */
+/* `argv` is NULL-terminated. Returns the exit status. */
 int rsh_run(char **argv);
 
 #endif

@@ -41,14 +41,15 @@ int secrets_begin(struct run_secrets *ret, struct run_intent *intent, struct are
 
 /* ---- files ---- */
 
-/* A daemon that is not root, or is in a container, may not mount: then the folder of /dev/shm is used as it is. */
+/* Mounts a private tmpfs. An unprivileged daemon cannot, and then uses the plain directory in /dev/shm. */
 static void make_private(const char *folder)
 {
     if (isolation_unshare())
         (void)mount("kith", folder, "tmpfs", MS_NOSUID | MS_NODEV | MS_NOEXEC, "mode=0711,size=4m");
 }
 
-/* Any user can take the name in /dev/shm first. What is there then is exchanged in one step. False with errno. */
+/* Any user could create this name in /dev/shm first. If it exists, atomically exchange it for a new directory.
+ * Returns false with errno. */
 static bool take_name(const char *folder)
 {
     char aside[] = "/dev/shm/kith-XXXXXX";
@@ -65,11 +66,11 @@ static bool take_name(const char *folder)
     return taken;
 }
 
-/* -1 with errno. */
+/* Returns -1 with errno. */
 static int open_folder(const struct ulid *instance, const char *folder)
 {
     struct statfs fs;
-    runsecrets_remove(instance); /* of a run that was killed */
+    runsecrets_remove(instance); /* left by a killed run */
     if (!take_name(folder) || chmod(folder, 0711) != 0)
         return -1;
     make_private(folder);
@@ -80,7 +81,7 @@ static int open_folder(const struct ulid *instance, const char *folder)
     return open(folder, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 }
 
-/* False with errno. Two variables may name one file. */
+/* Returns false with errno. Two variables may refer to the same file. */
 static bool put_file(int folder, const struct run_secret *s, uid_t uid, gid_t gid)
 {
     char name[SECRET_USE_NAME_MAX + 1];
@@ -92,7 +93,7 @@ static bool put_file(int folder, const struct run_secret *s, uid_t uid, gid_t gi
     int fd = openat(folder, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0400);
     if (fd < 0)
         return errno == EEXIST;
-    errno = ENOSPC; /* what a short write means */
+    errno = ENOSPC; /* for a short write */
     bool done = write(fd, s->value.data, s->value.len) == (ssize_t)s->value.len &&
                 fchown(fd, uid, gid) == 0;
     int error = errno;
@@ -143,7 +144,7 @@ int secrets_send_to_container(const struct run_secrets *all, int control, char *
         bool word = bytes_starts(s->use.name, bytes_str("<"));
         struct pair v = word ? (struct pair){s->use.name, s->value}
                              : runsecrets_variable(all, i, /* boxed= */ true, &mem);
-        if (v.key.len == 0) /* a mount has it */
+        if (v.key.len == 0) /* only provided as a mount */
             continue;
         const char *packet =
             arena_printf(&mem, "%c" BYTES_FMT "=" BYTES_FMT, word ? INIT_CALL_WORD : INIT_CALL_SET,

@@ -43,28 +43,28 @@ struct run {
     int signal_fd, memory_fd;
     struct confined confined;
     struct container_run box;
-    struct end end; /* of the child, its first process, and all it started */
+    struct end end; /* for the first process and its descendants */
     struct stop_hook hook;
     struct files files;
     struct run_secrets secrets;
     struct isolation isolation;
     struct reload reload;
-    bool up;     /* the process itself runs, and not what is to run before it */
-    bool called; /* what runs before it does so in the container, which stays */
+    bool up;     /* the main process has started */
+    bool called; /* before_start is running in the container, which outlives it */
     struct run_lease_watch lease;
     int64_t started_ms, status;
-    bool ran_out; /* of the memory that it may use */
+    bool ran_out;
 };
 
-/* ---- telling kithd ---- */
+/* ---- reports to kithd ---- */
 
-/* Tells how the start went (rundir.h). kithd may be gone: nothing depends on it. */
+/* Reports the result of the start (rundir.h). Errors are ignored, since kithd may be gone. */
 static void report(char sign, const char *why, bool by_host)
 {
     char text[RUNDIR_REPORT_MAX];
     int len = snprintf(text, sizeof text, "%c%s", sign, why);
     size_t used = (size_t)len < sizeof text ? (size_t)len : sizeof text - 1;
-    used += by_host; /* with the NUL */
+    used += by_host; /* a trailing NUL marks a problem of the host */
     ssize_t ignored = write(RUNDIR_FD_REPORT, text, used);
     (void)ignored;
     close(RUNDIR_FD_REPORT);
@@ -72,13 +72,13 @@ static void report(char sign, const char *why, bool by_host)
         fprintf(stderr, "kith-run: %s\n", why);
 }
 
-/* Before the file `state` is written, which takes as long as all else of a start. */
+/* Sent before the file `state` is written, which takes as long as the whole rest of a start. */
 static void report_started(const struct run *r)
 {
     char text[64];
     snprintf(text, sizeof text, RUNDIR_STARTED_FORMAT, (uint32_t)r->end.first, r->started_ms);
     report('+', text, /* by_host= */ false);
-    sched_yield(); /* where processors are few, kithd hears of it first */
+    sched_yield(); /* with few CPUs, let kithd handle the report first */
 }
 
 static void tell_fetching(const char *how)
@@ -121,9 +121,9 @@ static int write_exit(const struct run *r)
     return rc;
 }
 
-/* ---- while it runs ---- */
+/* ---- supervision ---- */
 
-/* Takes every child that has ended. False: none is left at all. */
+/* Returns false when there is nothing left to supervise. */
 static bool reap(struct run *r)
 {
     bool first = false;
@@ -213,7 +213,7 @@ static void on_lease(struct run *r)
     }
 }
 
-/* Waits until the time, or for an hour, whichever is sooner. */
+/* Polls until the deadline. A finite wait is capped at an hour. */
 static void wait_for(struct pollfd *fds, nfds_t count, kith_time until_us)
 {
     kith_time now_us = clock_now_us();
@@ -250,7 +250,7 @@ static void supervise(struct run *r)
     output_drain(&r->output);
 }
 
-/* ---- start and end ---- */
+/* ---- start and exit ---- */
 
 static int open_signals(void)
 {
@@ -265,7 +265,7 @@ static int open_signals(void)
     return signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
-/* Runs before_start to its end. 0, HOOK_FAILED with its status, or as child_start(). */
+/* Runs before_start to completion. Returns HOOK_FAILED with the exit status in r->status, or as child_start(). */
 static int run_before(struct run *r, char *why, size_t why_size)
 {
     const struct hook_spec *hook = &r->intent.before_start;
@@ -274,8 +274,8 @@ static int run_before(struct run *r, char *why, size_t why_size)
         return 0;
     struct run_intent intent = hook_intent(&r->intent, hook, box_of(r), &r->mem);
     r->called = box_of(r) != NULL;
-    r->intent.before_stop.argv_n = 0;   /* not for this one */
-    const struct confined of_box = {0}; /* it is in the container's */
+    r->intent.before_stop.argv_n = 0;   /* before_stop does not apply to this hook */
+    const struct confined of_box = {0}; /* the hook itself runs in the container's cgroups */
     int rc = child_start(&intent, r->called ? &of_box : &r->confined, &r->end.first, &r->pipes, why,
                          why_size);
     if (rc != 0)
@@ -298,7 +298,7 @@ static int run_before(struct run *r, char *why, size_t why_size)
                  r->status < 0 ? "on signal" : "with status",
                  (int)(r->status < 0 ? -r->status : r->status));
     if (r->status == 0)
-        r->status = -SIGTERM; /* it was told to end, and did */
+        r->status = -SIGTERM; /* it exited on a stop request */
     return HOOK_FAILED;
 }
 
@@ -313,12 +313,12 @@ static int start_box(struct run *r, char *why, size_t why_size)
     r->end.boxed = true;
     if (rc == 0)
         return container_start(&r->box, &r->end.first, &r->pipes, why, why_size);
-    container_end(&r->box,
-                  NULL); /* before kithd hears of it, which may start the next one at once */
+    /* Before reporting to kithd, which may start the next run immediately. */
+    container_end(&r->box, NULL);
     return rc;
 }
 
-/* What it is to run, where its host has to fetch that. It is held as long as this process lives. 0, or as
+/* Fetches the instance's artifact, if it has one, and locks it for the life of this process. Returns as
  * child_start(). */
 static int get_artifact(struct run *r, char *why, size_t why_size)
 {
@@ -335,7 +335,7 @@ static int get_artifact(struct run *r, char *why, size_t why_size)
     return fetch_image(&found, &order, &r->mem, why, why_size);
 }
 
-/* 0, or what run_before() or child_start() returns and *why says what is wrong. */
+/* Returns as run_before_start(). */
 static int prepare(struct run *r, char *why, size_t why_size)
 {
     if (!rundir_intent(r->dir, &r->intent, &r->mem) ||
@@ -343,8 +343,8 @@ static int prepare(struct run *r, char *why, size_t why_size)
         snprintf(why, why_size, "no valid intent in %s", r->dir);
         return CHILD_HOST;
     }
-    if (!output_open(&r->output,
-                     r->dir)) { /* people may ask for its output as soon as it is said to run */
+    /* Its logs may be requested as soon as it is reported as running. */
+    if (!output_open(&r->output, r->dir)) {
         snprintf(why, why_size, "cannot write output into %s: %s", r->dir, strerror(errno));
         return CHILD_HOST;
     }

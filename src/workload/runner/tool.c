@@ -28,7 +28,7 @@ void tool_remove(const char *path)
 
 #define SAID_MAX (8 << 10)
 
-/* What `id NAME` says. 0, or 1. */
+/* Captures the output of `id NAME`. Returns 1 on failure. */
 static int call_id(const char *name, char said[SAID_MAX])
 {
     struct spawn_plan plan = {.argv = (const char *const[]){"id", "--", name, NULL},
@@ -57,5 +57,5 @@ int user_ask(const char *name, struct child_user *ret)
     for (at = at != NULL ? at + strlen(" groups") : NULL;
          at != NULL && ret->groups_n < CHILD_GROUPS_MAX; at = strchr(at + 1, ','))
         ret->groups[ret->groups_n++] = (gid_t)strtoul(at + 1, NULL, 10);
-    return at != NULL; /* not with fewer groups than it has */
+    return at != NULL; /* fail instead of dropping groups */
 }

@@ -15,7 +15,8 @@ void tool_remove(const char *path);
 /*
  * Resolves a user that kithd has not resolved (daemon/supervise/launcher.h). That is rare: kithd is not root, is an
  * earlier release, or the user does not exist. kith-run is linked statically, and NSS needs dynamic libraries, so this
- * runs the program `id`. It sets the user and the groups of *ret. 1: there is no such user, or `id` cannot be run.
+ * runs the program `id`. Sets the user and the groups of *ret. Returns 1 if there is no such user, or `id` cannot be
+ * run.
  */
 int user_ask(const char *name, struct child_user *ret);
 

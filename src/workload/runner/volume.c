@@ -49,8 +49,8 @@ static bool is_empty(int dir)
     return empty;
 }
 
-/* In place, because another container may have mounted the empty directory. The file `filling` marks a copy that did
- * not finish: no container has started on that, and it is repeated. */
+/* Fills in place, because another container may have mounted the empty directory. The file `filling` marks an
+ * unfinished copy. No container has started on such a copy, so it is repeated. */
 static int fill_locked(int dir, int files, int from)
 {
     if (faccessat(dir, "filling", F_OK, AT_SYMLINK_NOFOLLOW) != 0 && !is_empty(files))
@@ -71,7 +71,7 @@ int volume_fill(int volume, int files, const char *root, const char *at)
     return rc;
 }
 
-/* A new one is filled under another name, and renamed once it is complete. 0, or 1 with errno. */
+/* Fills a new volume under a temporary name, and renames it when complete. Returns 0, or 1 with errno. */
 static int create(int parent, const char *name, int from, const struct container_user *who,
                   struct arena *mem)
 {

@@ -7,7 +7,8 @@
 #include "lib/base/arena.h"
 #include "workload/runtime/container.h"
 
-/* Opens a `data` volume, which is in the slot's directory by the path that it has in the container. -1 with errno. */
+/* Opens or creates a `data` volume. Its path below the slot's directory is its path in the container. Returns -1
+ * with errno. */
 int volume_open_data(int slot, const char *root, const char *at, const struct container_user *who,
                      struct arena *mem);
 

@@ -5,7 +5,8 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
-/* `hosts` are the kernel's names of the machines that can execute it. A machine's own is the first that names it. */
+/* `hosts` lists the uname() machines that run the architecture natively. The first entry that lists a machine is its
+ * own architecture. */
 static const struct architecture {
     const char *name, *qemu, *hosts;
 } known[] = {{"amd64", "x86_64", " x86_64 "},     {"386", "i386", " x86_64 i686 i586 "},
@@ -38,7 +39,7 @@ bool architecture_runs_here(const char *name)
         if (strcmp(name, known[i].name) == 0)
             return is_native(&known[i]) || is_emulated(&known[i]);
     }
-    return true; /* an unknown name is no proof that it fails */
+    return true; /* an unknown architecture may still work */
 }
 
 const struct bytes *architecture_list(uint32_t *ret_n, struct arena *mem)

@@ -6,7 +6,7 @@
 /* Whether this host executes such programs, natively or through QEMU's binfmt_misc handler. */
 bool architecture_runs_here(const char *name);
 
-/* This host's own comes first, then the others that it executes. None if its own is unknown. In mem. */
+/* Lists the architectures that this host can run, its own first, in `mem`. Empty if its own is unknown. */
 const struct bytes *architecture_list(uint32_t *ret_n, struct arena *mem);
 
 #endif

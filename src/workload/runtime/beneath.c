@@ -34,7 +34,7 @@ static int resolve(int dir, const char *path, int flags, enum beneath_links link
     long fd = -1;
 
     path += strspn(path, "/");
-    /* The kernel gives up on ".." when anything on the host is renamed or mounted meanwhile. */
+    /* Resolving ".." fails with EAGAIN if anything on the host is renamed or mounted meanwhile. */
     for (int tries = 0; tries < RACE_TRIES; tries++) {
         fd = syscall(SYS_openat2, dir, *path ? path : ".", &how, sizeof(how));
         if (fd >= 0 || errno != EAGAIN)
@@ -68,7 +68,7 @@ int beneath_open_in(const char *dir, const char *path, int flags, enum beneath_l
     return base < 0 ? -1 : replace(base, beneath_open(base, path, flags, links));
 }
 
-/* Another owner than the creator is set through a descriptor, because the name can be replaced meanwhile. */
+/* The owner is set through a descriptor, because the name could be replaced meanwhile. */
 static int make_directory(int above, const char *name, const struct beneath_owner *owner)
 {
     if (mkdirat(above, name, owner->mode) != 0)

@@ -1,8 +1,9 @@
 #ifndef KITH_RUNTIME_BENEATH_H
 #define KITH_RUNTIME_BENEATH_H
 /*
- * How root opens anything below a directory whose contents a service or an image controls. A path is never used twice:
- * whatever follows works on the descriptor. All functions return a close-on-exec descriptor, or -1 with errno.
+ * Lets root safely open files below a directory whose contents a service or an image controls. To avoid TOCTOU races, a
+ * path is resolved once, and all further operations use the descriptor. All functions return a close-on-exec
+ * descriptor, or -1 with errno.
  */
 #include <sys/types.h>
 

@@ -13,7 +13,7 @@ static bool has_word(const char *list, const char *word)
     return false;
 }
 
-/* "\040" stands for a space, and so on. */
+/* Decodes the octal escapes of mountinfo, such as "\040" for a space. */
 static void unescape(char *path)
 {
     char *to = path;
@@ -29,7 +29,7 @@ static void unescape(char *path)
     *to = '\0';
 }
 
-/* A line of mountinfo. False: it is no control groups', or not of a controller that matters here. */
+/* Parses a line of mountinfo. Returns false unless it is a cgroup mount with a relevant controller. */
 static bool read_mount(struct cgroup_mount *m, const char *line)
 {
     char type[32], options[1024];
@@ -62,7 +62,7 @@ void cgroup_own(const char *root, const struct cgroup_mount *m, char group[PATH_
         own[strcspn(own, "\n")] = '\0';
         if (m->v2 ? list[1] != '\0' : !has_word(list + 1, controller))
             continue;
-        /* In a container the mount may show its group alone, under the name that the host gives it. */
+        /* In a container, the mount's root may be the container's cgroup, which is then a prefix of this path. */
         size_t above = strcmp(m->root, "/") == 0 ? 0 : strlen(m->root);
         if (strncmp(own, m->root, above) == 0 && own[above] == '/' && own[above + 1] != '\0')
             snprintf(group, PATH_MAX, "%s", own + above);
@@ -71,7 +71,7 @@ void cgroup_own(const char *root, const struct cgroup_mount *m, char group[PATH_
         fclose(file);
 }
 
-/* Two numbers of a file, as many as there are; the rest stays. "max" is no number. */
+/* Reads one number, or two if `second` is not NULL. A missing file or "max" leaves the outputs unchanged. */
 static void read_numbers(const char *root, const struct cgroup_mount *m, const char *group,
                          const char *name, int64_t *first, int64_t *second)
 {
@@ -91,7 +91,7 @@ static uint64_t least(uint64_t a, int64_t b)
     return b > 0 && (uint64_t)b < a ? (uint64_t)b : a;
 }
 
-/* What one group allows, if that is less. */
+/* Lowers *l to the limits of one cgroup. */
 static void take_group(struct cgroup_limits *l, const char *root, const struct cgroup_mount *m,
                        const char *group)
 {

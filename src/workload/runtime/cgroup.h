@@ -18,15 +18,15 @@ struct cgroup_limits { /* UINT64_MAX: none */
 
 /* One mounted hierarchy, with all or some controllers. */
 struct cgroup_mount {
-    char root[PATH_MAX]; /* the group that is seen at the mount point */
+    char root[PATH_MAX]; /* the cgroup that appears at the mount point */
     char point[PATH_MAX];
-    bool v2, memory, cpu, pids; /* v2: it may have them */
+    bool v2, memory, cpu, pids; /* for v2 all controllers are set, even if they are unavailable */
 };
 
-/* `root` stands before every path that is read: "" for this host's. */
+/* `root` is a prefix for all paths; "" for the real host. */
 struct cgroup_limits cgroup_limits(const char *root);
 
-/* Those of the controllers that matter here. Returns how many. */
+/* Finds the hierarchies that may have the memory, cpu or pids controller. Returns their count. */
 unsigned cgroup_mounts(const char *root, struct cgroup_mount ret[CGROUP_MOUNTS_MAX]);
 /* The process's own group in that hierarchy, as a path below the mount point: "" or "/...". */
 void cgroup_own(const char *root, const struct cgroup_mount *m, char ret[PATH_MAX]);

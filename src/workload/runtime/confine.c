@@ -19,7 +19,7 @@
 #define FOLDER    "kith-instances"
 #define SCOPE     "/system.slice/" FOLDER ".scope"
 #define HOLD      "hold"
-#define PERIOD_US 100000u /* the kernel's own for processor time */
+#define PERIOD_US 100000u /* the kernel's default CFS period */
 
 static const char *const names[CONFINE_KINDS] = {"CPU", "memory", "processes"};
 
@@ -30,7 +30,7 @@ bool confine_wanted(const struct usage_limits *l)
 
 /* ---- files ---- */
 
-/* 0, or 1 with errno. */
+/* Returns 0, or 1 with errno. */
 static int put(const char *dir, const char *file, const char *text)
 {
     char path[PATH_MAX + 64];
@@ -52,7 +52,7 @@ static int put_number(const char *dir, const char *file, uint64_t value)
     return put(dir, file, text);
 }
 
-/* A small file, whole; empty when there is none. */
+/* Reads a small file. The result is empty on failure. */
 static void get(char *ret, size_t size, const char *dir, const char *file)
 {
     char path[PATH_MAX + 512];
@@ -64,9 +64,9 @@ static void get(char *ret, size_t size, const char *dir, const char *file)
         close(fd);
 }
 
-/* ---- the group above all instances' ---- */
+/* ---- the parent of all instance groups ---- */
 
-/* v1: below the group that kithd was started in, so that what holds for that holds for its instances. */
+/* With v1 the parent is below kithd's own cgroup, so that kithd's limits also apply to its instances. */
 static void find_v1(char ret[PATH_MAX], const char *root, const struct cgroup_mount *m)
 {
     char own[PATH_MAX];
@@ -89,7 +89,7 @@ static void find_v2(char ret[PATH_MAX], const char *root, const struct cgroup_mo
         ret[0] = '\0';
 }
 
-/* Asks systemd for a scope with this process in it, and control of what is below. There may be one already. */
+/* Requests a delegated transient scope with this process in it. Fails harmlessly if the scope exists. */
 static void ask_for_scope(void)
 {
     char pid[16];
@@ -118,7 +118,7 @@ static void ask_for_scope(void)
         "TimeoutStopUSec",
         "t",
         "10000000",
-        "Before", /* units stop in reverse order: kithd first ends its instances as they ask for */
+        "Before", /* units stop in reverse order, so kithd first stops its instances gracefully */
         "as",
         "1",
         "kithd.service",
@@ -126,7 +126,7 @@ static void ask_for_scope(void)
         "as",
         "1",
         "network.target",
-        "TasksMax", /* the default would hold for all instances together */
+        "TasksMax", /* the default would limit all instances together */
         "t",
         "18446744073709551615",
         /* no auxiliary units */ "0",
@@ -135,8 +135,8 @@ static void ask_for_scope(void)
     (void)spawn_run(&(struct spawn_plan){.argv = argv});
 }
 
-/* Processes may be in the lowest groups only, so this one, which stays with the instance, gets one beside it. That
- * keeps the scope there, too. 0, or 1 with errno. */
+/* cgroup v2 allows processes only in leaves, so kith-run moves into a sibling of the instance's group. That also
+ * keeps the scope alive. Returns 0, or 1 with errno. */
 static int enter_scope(const char *above)
 {
     char hold[PATH_MAX + 8];
@@ -144,14 +144,14 @@ static int enter_scope(const char *above)
     for (int tries = 0; tries < 50; tries++) {
         if ((mkdir(hold, 0755) == 0 || errno == EEXIST) && put(hold, "cgroup.procs", "0") == 0)
             return 0;
-        ask_for_scope(); /* also when the last one is just ending */
+        ask_for_scope(); /* repeated, because the previous scope may be shutting down */
         nanosleep(&(struct timespec){.tv_nsec = 20 * 1000 * 1000}, NULL);
     }
     return 1;
 }
 
-/* One write is all or nothing, and a missing controller is only to fail the limits that need it. EBUSY: a runner that
- * has just got the scope is still in its top group. */
+/* A write enables all controllers or none. If one is missing, enable them singly, so that only the limits that need
+ * it fail. EBUSY means that another kith-run has just created the scope, and is still in its top group. */
 static int delegate(const char *dir)
 {
     static const char *const controllers[] = {"+cpu", "+memory", "+pids"};
@@ -178,7 +178,7 @@ static int prepare_v2(const char *above, const char *root, const struct cgroup_m
            delegate(above) != 0;
 }
 
-/* ---- what runs only when nothing else does ---- */
+/* ---- cpu.idle ---- */
 
 static bool is_idle(const char *dir)
 {
@@ -190,7 +190,7 @@ static bool is_idle(const char *dir)
 static void set_idle(const char *dir, bool idle)
 {
     if (is_idle(dir) != idle)
-        (void)put(dir, "cpu.idle", idle ? "1" : "0"); /* Linux has it since 5.15 */
+        (void)put(dir, "cpu.idle", idle ? "1" : "0"); /* since Linux 5.15 */
 }
 
 static bool all_are_idle(const char *above)
@@ -232,7 +232,7 @@ static void end_idling(const char *root)
     }
 }
 
-/* ---- one instance's ---- */
+/* ---- an instance's groups ---- */
 
 static bool is_wanted(const struct usage_limits *l, int kind)
 {
@@ -240,7 +240,7 @@ static bool is_wanted(const struct usage_limits *l, int kind)
     return values[kind] > 0;
 }
 
-/* The one that has the controller. v2 may be mounted beside v1, with none. */
+/* Finds the hierarchy that has the controller. In hybrid mode, v2 may be mounted without any. */
 static const struct cgroup_mount *find_mount(const char *root, const struct cgroup_mount *mounts,
                                              unsigned n, int kind)
 {
@@ -260,14 +260,14 @@ static const struct cgroup_mount *find_mount(const char *root, const struct cgro
     return NULL;
 }
 
-/* Processor time, v1. A group above that gives less than this holds all the same, and the kernel says EINVAL. */
+/* Sets the CPU quota with v1. EINVAL means that an ancestor has a lower quota, which then applies. */
 static int limit_quota(const char *dir, uint64_t quota_us)
 {
     return put_number(dir, "cpu.cfs_period_us", PERIOD_US) != 0 ||
            (put_number(dir, "cpu.cfs_quota_us", quota_us) != 0 && errno != EINVAL);
 }
 
-/* 0, or 1 with errno. */
+/* Returns 0, or 1 with errno. */
 static int limit(const char *dir, bool v2, const struct usage_limits *l, int kind)
 {
     char quota[48];
@@ -279,7 +279,7 @@ static int limit(const char *dir, bool v2, const struct usage_limits *l, int kin
     case CONFINE_MEMORY:
         if (put_number(dir, v2 ? "memory.max" : "memory.limit_in_bytes", l->memory_bytes) != 0)
             return 1;
-        /* A kernel may count no swap. Then there is nothing to say, and a swappiness of 0 has to do. */
+        /* Without swap accounting these files are missing. v1 then falls back to a swappiness of 0. */
         if (v2) {
             (void)put(dir, "memory.swap.max", "0");
             (void)put(dir, "memory.oom.group", "1");
@@ -330,7 +330,7 @@ int confine_make(struct confined *ret, const char *root, const struct usage_limi
     return 0;
 }
 
-/* False: no cgroup2 is mounted. */
+/* Returns false if cgroup2 is not mounted. */
 static bool find_unified(char ret[PATH_MAX], const char *name, bool create_parent)
 {
     struct cgroup_mount mounts[CGROUP_MOUNTS_MAX];
@@ -374,7 +374,7 @@ int confine_place(char ret[PATH_MAX], const char *root, const char *name)
     if (statfs(path, &s) != 0)
         return 1;
     end_idling(root);
-    if (s.f_type != CGROUP2_SUPER_MAGIC) { /* v1, or both: relative to this process's own */
+    if (s.f_type != CGROUP2_SUPER_MAGIC) { /* v1 or hybrid: relative to this process's cgroup */
         snprintf(ret, PATH_MAX, FOLDER "/%s", name);
         return 0;
     }
@@ -430,12 +430,12 @@ bool confine_heard(const struct confined *c, int watch_fd)
     eventfd_t times;
     (void)eventfd_read(watch_fd, &times);
     for (int tries = 0; tries < 50 && !confine_ran_out(c);
-         tries++) /* the kernel tells first, and kills then */
+         tries++) /* the notification precedes the kill */
         nanosleep(&(struct timespec){.tv_nsec = 10 * 1000 * 1000}, NULL);
     return confine_ran_out(c);
 }
 
-/* ---- the end ---- */
+/* ---- removal ---- */
 
 static void kill_all(const char *dir)
 {

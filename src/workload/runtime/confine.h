@@ -16,49 +16,49 @@
 enum { CONFINE_CPU, CONFINE_MEMORY, CONFINE_PROCESSES, CONFINE_KINDS };
 
 struct confined {
-    char dirs[CONFINE_KINDS]
-             [PATH_MAX];    /* its group for each limit; empty: it has none of that kind */
-    char unified[PATH_MAX]; /* its group in cgroup2, by confine_make_unified(); else empty */
+    /* The cgroup for each kind of limit; empty if there is no such limit. */
+    char dirs[CONFINE_KINDS][PATH_MAX];
+    char unified[PATH_MAX]; /* set by confine_make_unified(), otherwise empty */
     bool v2;
 };
 
 bool confine_wanted(const struct usage_limits *l);
 
-/* Makes the group `name`. `root` stands before every path: "" for this host's. 0, or 1 and *why says what this host
- * cannot do. */
+/* Creates the cgroup `name`, and sets its limits. `root` is a prefix for all paths; "" for the real host. Returns 0,
+ * or 1 with the reason in `why`. */
 int confine_make(struct confined *ret, const char *root, const struct usage_limits *l,
                  const char *name, char *why, size_t why_size);
 
-/* Adds a group in cgroup2 for BPF programs, whether or not it has limits. 0, or 1 with errno. */
+/* Adds a cgroup2 group for BPF programs, with or without limits. Returns 0, or 1 with errno. */
 int confine_make_unified(struct confined *c, const char *name);
-/* The calling process enters that group of an instance, if there is one. 0, or 1 with errno. */
+/* Moves the calling process into an instance's cgroup2 group, if that exists. Returns 0, or 1 with errno. */
 int confine_join_unified(const char *name);
 
-/* The same group by the name that runc has for it (cgroupsPath), which makes it, in all that this host has, or takes
- * what confine_make() made. 0, or 1 with errno. */
+/* Computes runc's cgroupsPath for the group. runc creates it in all hierarchies, or reuses the groups of
+ * confine_make(). Returns 0, or 1 with errno. */
 int confine_place(char ret[PATH_MAX], const char *root, const char *name);
 
-/* The calling process goes into it, and what it starts will be there, too. 0, or 1 with errno. */
+/* Moves the calling process into the groups; its children inherit them. Returns 0, or 1 with errno. */
 int confine_enter(const struct confined *c);
 
-/* Has the instance whose group for the processor is `dir` run only when nothing else wants to (cpu.idle), or as usual
- * again. The kernel shares between neighbours, level by level, so towards services without limits it is the group
- * above all instances' that counts. That one is idle for as long as all that run in it are; a new group ends that. */
+/* Sets or clears cpu.idle on an instance's CPU cgroup `dir`. The kernel divides CPU time among siblings, level by
+ * level, so against services without limits only the parent of all instance groups matters. That parent is idle
+ * while all its populated groups are, and a new group resets it. */
 void confine_set_idle(const char *dir, bool idle);
 
-/* Something in it was killed because it needed more memory than its limit. */
+/* True if the OOM killer has killed a process in the group. */
 bool confine_ran_out(const struct confined *c);
 
-/* v1 kills only the largest process, which may be a worker. This descriptor gets readable when memory has run out in
- * the group or above it; -1: there is none, or the kernel kills all by itself. */
+/* cgroup v1 kills only the largest process, which may be a worker. Returns an eventfd that signals an OOM in the
+ * group or an ancestor. Returns -1 on failure, without a memory limit, or with v2, which kills the whole group. */
 int confine_watch(const struct confined *c);
-/* It is readable. True: something in this group was killed. */
+/* Call when watch_fd is readable. Returns true if a process in this group was killed. */
 bool confine_heard(const struct confined *c, int watch_fd);
 
-/* Removes the group, with all that still runs in it. */
+/* Kills the remaining processes, and removes the groups. */
 void confine_remove(const struct confined *c);
 
-/* The same for the group of a kith-run that ended without. */
+/* Like confine_remove(), for the groups that a killed kith-run left behind. */
 void confine_sweep(const char *root, const char *name);
 
 #endif

@@ -40,7 +40,7 @@ bool container_is_direct(const struct container_spec *spec)
     return spec->init == CONTAINER_INIT_DEFAULT ? spec->in_stack : spec->init == CONTAINER_INIT_NO;
 }
 
-/* ---- what runs ---- */
+/* ---- command ---- */
 
 static uint32_t join(const struct bytes **ret, const struct bytes *a, uint32_t a_n,
                      const struct bytes *b, uint32_t b_n, struct arena *mem)
@@ -172,7 +172,7 @@ static void put_user(struct buf *out, const struct container_plan *p)
     put_capabilities(out, "permitted", held);
     buf_byte(out, ',');
     put_capabilities(out, "effective", held);
-    if (u->uid != 0) { /* kept when the program takes kith-init's place */
+    if (u->uid != 0) { /* so that they survive kith-init's exec of the program */
         buf_byte(out, ',');
         put_capabilities(out, "inheritable", held);
         buf_byte(out, ',');
@@ -236,7 +236,7 @@ static void put_process(struct buf *out, const struct container_plan *p)
     arena_deinit(&mem);
 }
 
-/* ---- what it sees ---- */
+/* ---- mounts, namespaces and devices ---- */
 
 static void put_mount(struct buf *out, const struct container_mount *m)
 {
@@ -317,7 +317,8 @@ static void put_namespaces(struct buf *out, const struct container_plan *p)
         buf_str(out, ",{\"type\":\"ipc\"}");
     if (spec->hostname.len || spec->domainname.len)
         buf_str(out, ",{\"type\":\"uts\"}");
-    if (p->cgroup[0] == '/') /* v2: it sees its own group as the root, and finds its limits there */
+    /* v2: the container sees its own cgroup as the root, and finds its limits there. */
+    if (p->cgroup[0] == '/')
         buf_str(out, ",{\"type\":\"cgroup\"}");
     if (p->netns) {
         buf_str(out, ",{\"type\":\"network\",\"path\":");
@@ -335,7 +336,7 @@ static void put_sysctl(struct buf *out, struct bytes name, struct bytes value)
     put_text(out, value);
 }
 
-/* runc refuses those that belong to no namespace of the container. */
+/* runc refuses sysctls that belong to no namespace of the container. */
 static void put_sysctls(struct buf *out, const struct container_plan *p)
 {
     const struct container_spec *spec = &p->intent->container;

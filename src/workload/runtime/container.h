@@ -14,8 +14,9 @@
 #include <sys/types.h>
 
 #define CONTAINER_INIT                                                                             \
-    "/dev/kith-init" /* where it finds kith-init: no file of the image is in the way */
-/* In the container's directory: files that it can change, with their modes. The host's users must not reach them. */
+    "/dev/kith-init" /* kith-init's path in the container. Below /dev it cannot collide with a file of the image. */
+/* Subdirectory of the bundle for files whose contents and modes the container can change. The host's users must not
+ * have access to it. */
 #define CONTAINER_ETC        "etc"
 #define CONTAINER_WRITABLE   "writable" /* below DATA: the layers that outlast a run, by instance */
 #define CONTAINER_GROUPS_MAX 64
@@ -46,38 +47,41 @@ struct container_plan {
     const struct run_intent *intent;
     const struct image_config *image;
     const struct container_user *user;
-    const char *root;      /* its files, mounted */
-    const char *init;      /* kith-init, a file of this host that it sees */
-    const char *cgroup;    /* as runc wants it */
+    const char *root;      /* the mounted root file system */
+    const char *init;      /* path of kith-init on the host */
+    const char *cgroup;    /* runc's cgroupsPath */
     const char *netns;     /* the path of its network namespace; "": a new one; NULL: the host's */
-    bool owns_resolv_conf; /* no other container sees that file, so this one may change it */
-    const char *resolv_conf; /* the file that it sees as /etc/resolv.conf; NULL: the host's */
-    const struct container_mount *mounts; /* each after the ones that it is inside of */
+    bool owns_resolv_conf; /* the file is not shared, so the container may change it */
+    const char *resolv_conf;              /* mounted as /etc/resolv.conf; NULL: the host's */
+    const struct container_mount *mounts; /* parents before nested mounts */
     uint32_t mounts_n;
     const struct container_device *devices;
     uint32_t devices_n;
-    struct cdi_edits cdi;     /* its variables and hooks; the rest is in the lists above */
+    /* Only the variables and hooks are used; nodes and mounts are in the lists above. */
+    struct cdi_edits cdi;
     struct bytes seccomp;     /* JSON; empty: no filter */
-    const char *secrets;      /* the directory with their files; NULL: it has none */
+    const char *secrets;      /* directory with the secret files, or NULL */
     uint64_t grantable;       /* the capabilities that this process can pass on */
-    uint64_t open_files_most; /* up to which it may raise its own limit */
-    bool spared; /* this process is, when memory is short: the container is not to be */
+    uint64_t open_files_most; /* hard limit */
+    bool spared; /* this process has a negative OOM score, which the container must not inherit */
 };
 
-/* The capabilities of root in it (lib/base/capabilities.h). cap_add and cap_drop combine as in Docker. */
+/* Returns the capabilities of root in the container (lib/base/capabilities.h). cap_add and cap_drop combine as in
+ * Docker. */
 uint64_t container_capabilities(const struct container_spec *spec, bool own_network);
 
 /* Whether the program is process 1, with no init before it. */
 bool container_is_direct(const struct container_spec *spec);
 
-/* The program and its arguments: the image's, unless the service says otherwise. 0: neither has one. */
+/* Builds argv from the image's entrypoint and command, and the service's overrides. Returns its length, which is 0
+ * if there is no command. */
 uint32_t container_argv(const struct run_intent *intent, const struct image_config *image,
                         const struct bytes **ret, struct arena *mem);
 
 void container_config(struct buf *out, const struct container_plan *p);
 
-/* "NAME", "UID", with ":GROUP" or without, as /etc/passwd and /etc/group below `root` have them; empty: root. 0, or 1
- * with the reason in *why. */
+/* Resolves "NAME" or "UID", optionally with ":GROUP", in /etc/passwd and /etc/group below `root`. An empty `user` is
+ * root. Returns 0, or 1 with the reason in *why. */
 int container_find_user(struct container_user *ret, const char *root, const char *user,
                         struct buf *why);
 
@@ -85,7 +89,8 @@ int container_find_user(struct container_user *ret, const char *root, const char
 int container_add_group(struct container_user *user, const char *root, const char *group,
                         struct buf *why);
 
-/* The numbers of its volumes, each after those that it lies in: in that order they are made and mounted. */
+/* Lists the indexes of the volumes with parents before nested volumes, the order in which they are created and
+ * mounted. */
 void container_volume_order(const struct container_spec *spec,
                             uint32_t ret[CONTAINER_SPEC_VOLUMES_MAX_ITEMS]);
 

@@ -11,7 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
-/* A file of the image; its links lead nowhere else. */
+/* Opens a file of the image. Symbolic links cannot escape from `root`. */
 static FILE *open_in(const char *root, const char *path)
 {
     int fd = beneath_open_in(root, path, O_RDONLY, BENEATH_IN_ROOT);
@@ -28,7 +28,7 @@ static bool is_number(const char *text, unsigned *ret)
     return ascii_is_digit(text[0]) && !*end && value < UINT32_MAX;
 }
 
-/* By name or number. A number that has no name is a user without groups. */
+/* Looks up a name or a number. A number without an entry is a user without supplementary groups. */
 static bool find_user(struct container_user *ret, const char *root, const char *name,
                       char own_name[64])
 {
@@ -59,7 +59,7 @@ static bool is_member(const struct group *g, const char *name)
     return found;
 }
 
-/* The group that is asked for, else all that the user is in. */
+/* Resolves `group` or, if it is NULL, collects all groups of the user. */
 static bool find_groups(struct container_user *ret, const char *root, const char *group,
                         const char *own_name)
 {

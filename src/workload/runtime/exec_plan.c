@@ -13,8 +13,8 @@
 #include <string.h>
 #include <unistd.h>
 
-/* Adds the secrets, which the instance's kith-run holds. *ret_runner: that process, if the instance has mounts of its
- * own there. False: it has ended. */
+/* Adds the secrets, which the instance's kith-run holds. Sets *ret_runner to its pid if the instance has private
+ * mounts. Returns false if kith-run has exited. */
 static bool ask_runner(struct run_intent *intent, const char *dir, uint32_t *ret_runner,
                        struct arena *mem)
 {
@@ -81,7 +81,7 @@ bool exec_plan(const struct exec_plan *p, char ***ret_argv, char ***ret_env, str
     return true;
 }
 
-/* False: its process is not there, or another one has its number by now. */
+/* Returns false if the instance's process is gone, or its pid has been reused. */
 static bool state_of(const struct exec_plan *p, struct run_state *ret, struct arena *mem)
 {
     char run[RUNDIR_PATH_MAX], dir[RUNDIR_PATH_MAX];
@@ -102,7 +102,7 @@ bool exec_plan_profile(const struct exec_plan *p, uint32_t for_ms, char ***ret_a
                            p->kith_run);
     argv[1] = arena_printf(mem, "%" PRIu32, state.pid);
     argv[2] = arena_printf(mem, "%" PRIu32, for_ms);
-    if (state.runner_pid != 0) /* what has lost its parent is kith-run's child */
+    if (state.runner_pid != 0) /* orphans of the instance are children of kith-run */
         argv[3] = arena_printf(mem, "%" PRIu32, state.runner_pid);
     *ret_argv = argv;
     *ret_env = root_env_make(/* own= */ NULL, /* service= */ NULL, 0, mem);

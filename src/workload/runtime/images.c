@@ -15,7 +15,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* What a reference stands for: itself, and of a layout which state of it. */
+/* Prints the reference and, for a layout without a digest, the inode, size and mtime of its index. */
 static void print_meaning(struct buf *out, struct bytes reference)
 {
     char path[PATH_MAX];
@@ -36,7 +36,7 @@ static void print_meaning(struct buf *out, struct bytes reference)
                    (uint64_t)st.st_size, (uint64_t)st.st_mtim.tv_sec, (uint64_t)st.st_mtim.tv_nsec);
 }
 
-/* FNV-1a: a name for a file, which itself says whose it is. */
+/* FNV-1a is enough for the file name, because the file contains the full identity. */
 static uint64_t key_of(struct bytes meaning)
 {
     uint64_t hash = 0xcbf29ce484222325;
@@ -53,7 +53,7 @@ bool images_artifact(struct bytes reference, char ret[IMAGES_DIGEST_MAX])
     if (!bytes_starts(reference, bytes_str(IMAGES_ARTIFACT)) ||
         reference.len <= head + IMAGES_SUM_DIGITS + 1)
         return false;
-    /* Not by the sum alone: the same file may have two names. */
+    /* The checksum alone is not enough, because the file's name comes from the URL. */
     snprintf(ret, IMAGES_DIGEST_MAX, "sha256-%.*s-%016" PRIx64, IMAGES_SUM_DIGITS,
              (const char *)reference.data + head, key_of(reference));
     return true;
@@ -79,7 +79,7 @@ bool images_path(char ret[PATH_MAX], const char *store, const char *name, struct
     return len < PATH_MAX;
 }
 
-/* Locks what the folder has; false when it is gone, or just being removed. */
+/* Returns false if the image is gone or being removed. */
 static bool hold(struct image *ret)
 {
     char path[PATH_MAX];
@@ -109,7 +109,7 @@ const char *images_lower_dirs(uint32_t layers_n, struct arena *mem)
     return ret;
 }
 
-/* False if they cannot be counted: a container must never run on some of its layers. */
+/* Returns false on an error, because a container must never run with only some of its layers. */
 static bool count_layers(struct image *image, struct arena *mem)
 {
     struct stat st;
@@ -177,7 +177,7 @@ const struct bytes *images_references(const char *store, uint32_t *ret_n, struct
         char *text = arena_str(mem, rundir_read(store, e->d_name, mem));
         struct bytes reference = bytes_of(text, strcspn(text, "\n"));
 
-        /* print_meaning() has added three words. A path may have spaces too. */
+        /* Strip the three words that print_identity() added. The path may contain spaces too. */
         for (int words = 0;
              words < 3 && image_reference_is_layout(reference) &&
              !image_reference_digest(reference).len && memchr(text, ' ', reference.len);

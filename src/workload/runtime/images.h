@@ -43,7 +43,7 @@
     "/usr/share/containers/seccomp.json" /* of containers-common, which skopeo needs */
 #define IMAGES_SECCOMP_NAME_MAX 64
 
-/* An artifact of a program that runs without a container lies there, too: "artifact:SUM:URL" is its reference. */
+/* The store also holds the artifacts of plain processes, under the reference "artifact:SUM:URL". */
 #define IMAGES_ARTIFACT "artifact:"
 /* In the environment of kith-image: the mark that its sockets get when it fetches a confined service's artifact. */
 #define IMAGES_MARK "KITH_SOCKET_MARK"
@@ -58,36 +58,36 @@
 #define IMAGES_LAYERS_MAX  500 /* the limit of overlayfs */
 
 struct image {
-    char dir[PATH_MAX]; /* DIGEST */
-    int lock_fd;        /* as long as it is open nobody removes the image */
+    char dir[PATH_MAX]; /* path of DIGEST/ */
+    int lock_fd;        /* protects the image from the sweep while it is open */
     uint32_t layers_n;  /* 0: its files are in root/ */
     struct image_config config;
 };
 
-/* DATA/images/NAMEKEY.END */
+/* Builds STORE/<prefix>KEY<suffix>. Returns false if the path is too long. */
 bool images_path(char ret[PATH_MAX], const char *store, const char *name, struct bytes reference,
                  const char *end);
 
-/* The DIGEST that a reference stands for, in mem; empty: none. The image may have been removed. */
+/* Returns the DIGEST recorded for a reference, in `mem`, or empty. The image may have been removed since. */
 struct bytes images_directory(const char *store, struct bytes reference, struct arena *mem);
 
 /* The directory that has the blobs of this image, relative to the store. */
 const char *images_blob_directory(struct bytes reference, struct arena *mem);
 
-/* False: it is not here. What the configuration points to lies in mem. */
+/* Opens and locks an image, or returns false if the store lacks it. The configuration is allocated in `mem`. The
+ * caller closes ret->lock_fd. */
 bool images_find(struct image *ret, const char *store, struct bytes reference, struct arena *mem);
 
-/* The references that the store has had an image for, without those of artifacts. In mem. */
+/* Lists all recorded image references, excluding artifacts, in `mem`. Their images may have been removed. */
 const struct bytes *images_references(const char *store, uint32_t *ret_n, struct arena *mem);
 
-/* The size of its unpacked layers; 0 for an image that an earlier release unpacked. */
+/* Returns the size of the unpacked layers, or 0 for an image that an earlier release unpacked. */
 uint64_t images_bytes(const struct image *image);
 
 /* The value of overlayfs's lowerdir for the lowest `layers_n` layers, relative to a directory that has IMAGES_LINKS. */
 const char *images_lower_dirs(uint32_t layers_n, struct arena *mem);
 
-/* The directory name that an artifact has in a store, where root/ has its files. False: the reference is no
- * artifact's. */
+/* Computes the name of an artifact's directory in the store. Returns false if the reference is not an artifact. */
 bool images_artifact(struct bytes reference, char ret[IMAGES_DIGEST_MAX]);
 /* Whether this entry of a store is such a directory. */
 bool images_is_artifact_directory(const char *name);
@@ -95,7 +95,7 @@ bool images_is_artifact_directory(const char *name);
 /* The file of the filter for these capabilities. The name changes when the host gets a new profile. */
 void images_seccomp_name(char ret[IMAGES_SECCOMP_NAME_MAX], uint64_t capabilities);
 
-/* From now on `reference` stands for what is in DIGEST. 0, or 1 with errno. */
+/* Records that `reference` maps to the directory DIGEST. Returns 0, or 1 with errno. */
 int images_name(const char *store, struct bytes reference, const char *digest);
 
 #endif

@@ -25,7 +25,8 @@
 #define INIT_CALL_FD     3
 #define INIT_CALL_MAX    65536
 #define INIT_CALL_DIRECT "direct"
-#define INIT_CALL_ATTACH "attach" /* a directory in the container's: workload/runner/attach.h */
+/* Subdirectory of the container's directory: workload/runner/attach.h. */
+#define INIT_CALL_ATTACH "attach"
 
 enum init_call {
     INIT_CALL_SET = 's',

@@ -105,14 +105,14 @@ int netdev_sysctl(const char *value, const char *format, ...)
 
 int netdev_prepare(const char *name)
 {
-    /* A link-local IPv6 address would lead to the host past the table. */
+    /* A link-local IPv6 address would reach the host without passing the nftables table. */
     int error = netdev_sysctl("1", "ipv6/conf/%s/disable_ipv6", name);
 
     if (error == ENOENT) /* the kernel has no IPv6 */
         error = 0;
     if (!error) /* published ports at 127.0.0.1, and the mesh */
         error = netdev_sysctl("1", "ipv4/conf/%s/route_localnet", name);
-    if (!error) /* rp_filter has to pass the routing rule too */
+    if (!error) /* so that rp_filter takes the mark's routing rule into account */
         error = netdev_sysctl("1", "ipv4/conf/%s/src_valid_mark", name);
     return error ? error : netdev_sysctl("1", "ipv4/conf/%s/forwarding", name);
 }

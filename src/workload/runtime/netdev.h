@@ -8,9 +8,9 @@
 
 /* The nftables table and the firewall rules match links by these prefixes. */
 #define NETDEV_PREFIX "kith"
-#define NETDEV_ANCHOR "kith0" /* holds the host's address and the route to the range */
-#define NETDEV_VETH   "kithv" /* and the container's address in hexadecimal */
-#define NETDEV_TUNNEL "kithw" /* and the end of the node id */
+#define NETDEV_ANCHOR "kith0" /* holds the host's address and the route to the private range */
+#define NETDEV_VETH   "kithv" /* followed by the container's address in hexadecimal */
+#define NETDEV_TUNNEL "kithw" /* followed by the end of the node id */
 
 struct netdev_route {
     uint32_t to, bits;
@@ -20,17 +20,17 @@ struct netdev_route {
 
 /* Starts a request about a link, to which the caller adds attributes. */
 void netdev_begin(struct netlink *n, uint16_t type, uint16_t flags, const char *name);
-/* A link without settings, of a kind such as "bridge". */
+/* Adds a link with default settings, of a kind such as "bridge". */
 int netdev_add(struct netlink *n, const char *name, const char *kind);
 int netdev_delete(struct netlink *n, const char *name);
 int netdev_up(struct netlink *n, const char *name, uint32_t mtu); /* mtu 0: unchanged */
-/* A /32. If `peer` is another address, the kernel adds a route to it. */
+/* Adds a /32. If `peer` differs from `own`, the kernel adds a route to it. */
 int netdev_add_address(struct netlink *n, const char *name, uint32_t own, uint32_t peer);
 int netdev_route(struct netlink *n, const struct netdev_route *route, bool add);
 
 /* Writes a file below /proc/sys/net/. */
 int netdev_sysctl(const char *value, const char *format, ...) __attribute__((format(printf, 2, 3)));
-/* The settings of a link that carries the range. */
+/* Sets the sysctls of a link that carries traffic of the private range. */
 int netdev_prepare(const char *name);
 
 #endif

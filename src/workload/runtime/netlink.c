@@ -10,7 +10,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define RECEIVE_BYTES 32768 /* the most that the kernel puts into one datagram of a dump */
+#define RECEIVE_BYTES 32768 /* the kernel's maximum datagram size for a dump */
 #define UNFINISHED    (-1)
 
 static size_t aligned(size_t size)
@@ -119,7 +119,7 @@ void netlink_nest_end(struct netlink *n, size_t nest)
     memcpy(n->request.data + nest, &len, sizeof len);
 }
 
-/* One datagram. Sequence 0 stands for any. Returns the result of the request, or UNFINISHED. */
+/* Sequence 0 matches any message. Returns the result of the request, or UNFINISHED. */
 static int take(struct bytes rest, uint32_t sequence, netlink_visitor *visit, void *arg)
 {
     struct nlmsghdr h;

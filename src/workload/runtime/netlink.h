@@ -32,12 +32,12 @@ void netlink_put_str(struct netlink *n, uint16_t type, const char *text);
 size_t netlink_nest(struct netlink *n, uint16_t type);
 void netlink_nest_end(struct netlink *n, size_t nest);
 
-/* `payload` starts with the fixed header. It must not use the same socket. */
+/* `payload` starts with the fixed header. The visitor must not use the same socket. */
 typedef void netlink_visitor(void *arg, uint16_t type, struct bytes payload);
 
 /* Sends the request and waits for its acknowledgement or the end of its dump. `visit` may be NULL. */
 int netlink_call(struct netlink *n, netlink_visitor *visit, void *arg);
-/* Reads all that has arrived. ENOBUFS: some were lost. */
+/* Reads all pending notifications. Returns ENOBUFS if some were lost. */
 int netlink_notifications(struct netlink *n, netlink_visitor *visit, void *arg);
 
 /* Copies the fixed header, and returns the attributes after it. Both are zero if the payload is too short. */

@@ -14,7 +14,7 @@
 struct node {
     unsigned number;
     unsigned long long free_kib;
-    uint64_t cpus[NUMA_CPUS_MAX / 64]; /* that are allowed */
+    uint64_t cpus[NUMA_CPUS_MAX / 64]; /* only the allowed CPUs */
     bool usable;
 };
 
@@ -66,7 +66,7 @@ static int compare(const void *a, const void *b)
     return x->number < y->number ? -1 : 1;
 }
 
-/* Returns how many have a processor that is allowed. */
+/* Reads the nodes that have an allowed CPU, and returns their count. */
 static size_t read_nodes(const char *root, const uint64_t *allowed, struct node ret[NUMA_NODES_MAX])
 {
     char path[PATH_ROOM];
@@ -114,7 +114,8 @@ int numa_hold(uint32_t most)
         return 1;
     if (!numa_choose("", most, allowed, &chosen))
         return 0;
-    /* Memory from afar is slower, and better than none: an older kernel that does not know this takes what is near. */
+    /* Only a preference, since remote memory is better than none. Older kernels reject this policy, and allocate
+     * locally by default. */
     syscall(SYS_set_mempolicy, PREFERRED_MANY, &chosen.nodes, (unsigned long)NUMA_NODES_MAX + 1);
     return sched_setaffinity(0, sizeof chosen.cpus, (const cpu_set_t *)(const void *)chosen.cpus) !=
            0;

@@ -12,17 +12,16 @@
 #define NUMA_CPUS_MAX  8192
 
 struct numa_choice {
-    uint64_t nodes; /* bits */
+    uint64_t nodes; /* bitmask */
     uint64_t cpus[NUMA_CPUS_MAX / 64];
 };
 
-/* Those `most` nodes that have most memory free, of those with a processor among `allowed`. False: it has no more than
- * that many, so that there is nothing to choose. `root` stands before the path: "" for this host's. */
+/* Chooses the `count` nodes with the most free memory, among those with a CPU in `allowed`. Returns false if there
+ * are at most `count` such nodes, so that no binding is needed. `root` is a path prefix; "" for the real host. */
 bool numa_choose(const char *root, uint32_t most, const uint64_t allowed[NUMA_CPUS_MAX / 64],
                  struct numa_choice *ret);
 
-/* Keeps this process to the processors of `most` nodes; its memory is of there as long as there is some. 0, or 1 with
- * errno. */
+/* Binds this process to the CPUs of `count` nodes, and prefers their memory. Returns 0, or 1 with errno. */
 int numa_hold(uint32_t most);
 
 #endif

@@ -7,9 +7,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#define PARTS 8 /* of the retention */
+#define PARTS 8 /* segments per retention */
 #define CLOCK_STEP_MS                                                                              \
-    1000 /* a clock that is set back further begins a segment; less is smoothed over */
+    1000 /* A larger backward step of the clock starts a new segment. A smaller one is clamped. */
 
 struct outlog {
     int dir_fd;
@@ -59,7 +59,8 @@ static void begin_segment(struct outlog *o)
     o->marks = 0;
     o->last = (struct outlog_mark){0};
     o->full = o->after_loss = false;
-    unlinkat(o->dir_fd, outlog_marks_name(o->begin).s, 0); /* of an empty segment at this offset */
+    /* An empty segment at this offset may have left marks. */
+    unlinkat(o->dir_fd, outlog_marks_name(o->begin).s, 0);
     o->data_fd = open_for_append(o, outlog_data_name(o->begin));
 }
 
@@ -73,7 +74,7 @@ static bool write_mark(struct outlog *o, const struct outlog_mark *m)
     if (o->marks_fd < 0)
         return false;
     if (write(o->marks_fd, raw, sizeof(raw)) != sizeof(raw)) {
-        /* A part of a mark would misalign the following ones. */
+        /* A partial mark would misalign the following ones. */
         o->full = ftruncate(o->marks_fd, (off_t)(o->marks * sizeof(raw))) != 0;
         return false;
     }
@@ -84,7 +85,7 @@ static bool write_mark(struct outlog *o, const struct outlog_mark *m)
 
 /* ---- retention ---- */
 
-/* Leaves room for the rest of the current segment. */
+/* Reserves space for the rest of the current segment. */
 static void trim(struct outlog *o, int64_t wall_ms)
 {
     struct outlog_segments s = outlog_segments_list(o->dir_fd);
@@ -103,7 +104,7 @@ static void rotate(struct outlog *o, int64_t wall_ms)
     enum log_stream stream = o->last.stream;
 
     begin_segment(o);
-    /* It proves to a reader that the expired output was older, even while this segment is empty. */
+    /* This mark shows a reader that the expired output was older, even while the new segment is empty. */
     if (o->data_fd >= 0)
         (void)write_mark(o, &(struct outlog_mark){o->end, wall_ms, stream, /* starts= */ false});
     trim(o, wall_ms);
@@ -201,7 +202,8 @@ void outlog_close(struct outlog *o)
 
 /* ---- writing ---- */
 
-/* How much of `data` goes into the current segment. Segments end with a line, so that none expires in part. */
+/* Returns how much of `data` goes into the current segment. Segments end at a newline where possible, so that no
+ * line expires in part. */
 static size_t fitting(struct outlog *o, struct bytes data)
 {
     uint64_t used = used_bytes(o) + OUTLOG_MARK_BYTES;
@@ -219,7 +221,7 @@ static size_t fitting(struct outlog *o, struct bytes data)
     return room > 0 ? room : data.len;
 }
 
-/* Returns how many bytes it wrote; -1: the disk takes none. */
+/* Returns the number of bytes written, or -1 on a write error. */
 static ssize_t append(struct outlog *o, enum log_stream stream, struct bytes data, int64_t wall_ms)
 {
     struct outlog_mark m = {o->end, wall_ms > o->last.wall_ms ? wall_ms : o->last.wall_ms, stream,

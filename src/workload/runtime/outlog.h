@@ -14,22 +14,22 @@
 
 struct outlog;
 
-/* NULL with errno: the directory cannot be written. */
+/* Returns NULL with errno if the directory is not writable. */
 struct outlog *outlog_open(const char *dir, const struct logs_spec *retention, int64_t wall_ms);
 void outlog_close(struct outlog *o);
 
-/* Applies another retention, also to the existing output. */
+/* Changes the retention, and applies it to the existing output. */
 void outlog_retain(struct outlog *o, const struct logs_spec *retention, int64_t wall_ms);
 
-/* On a full disk the oldest segments make room, down to the last two. Output that still cannot be written becomes a
- * gap, because the service must not stop for it. */
+/* On a full disk the oldest segments are deleted, down to the last two. Output that still cannot be written becomes
+ * a gap, because the service must not block. */
 void outlog_write(struct outlog *o, enum log_stream stream, struct bytes data, int64_t wall_ms);
 
 /* When outlog_expire() has work; INT64_MAX: never. */
 int64_t outlog_due_ms(const struct outlog *o);
 void outlog_expire(struct outlog *o, int64_t wall_ms);
 
-/* As outlog_segments_trim(), for any run directory. It may be written to meanwhile. */
+/* outlog_segments_trim() for a run directory. Safe while a writer is active. */
 uint32_t outlog_trim(const char *dir, uint64_t max_bytes, int64_t oldest_ms);
 
 #endif

@@ -197,7 +197,7 @@ static void close_false_gaps(int dir_fd, struct outlog_segments *s)
         if (describe_segment(dir_fd, outlog_data_name(g->offset).s, &again))
             *g = again;
         else
-            g->len = g[1].offset - g->offset; /* it has just expired, which its reader notices */
+            g->len = g[1].offset - g->offset; /* it has just expired, which a later read detects */
     }
 }
 
@@ -265,7 +265,7 @@ void outlog_segment_remove(int dir_fd, uint64_t offset)
 
 /* ---- retention ---- */
 
-/* The start of a line, if there is one nearby, from which the segment's end and its marks take at most `bytes`. */
+/* Finds an offset, at a line start if one is near, from which the segment's tail and its marks take at most `bytes`. */
 static uint64_t find_cut(int dir_fd, int data_fd, const struct outlog_segment *s, uint64_t bytes)
 {
     uint64_t end = s->offset + s->len, cut = end - (s->len < bytes ? s->len : bytes);
@@ -309,7 +309,7 @@ static bool copy_marks(int dir_fd, const struct outlog_segment *s, uint64_t from
     return copied;
 }
 
-/* Copies the end of a closed segment into a new one, which appears whole or not at all. */
+/* Atomically creates a new segment from the tail of a closed one. */
 static bool copy_end(int dir_fd, const struct outlog_segment *s, uint64_t bytes)
 {
     int from_fd = openat(dir_fd, outlog_data_name(s->offset).s, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);

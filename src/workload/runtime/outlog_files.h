@@ -18,7 +18,7 @@
 #include "lib/base/buf.h"
 
 #define OUTLOG_MARK_BYTES 16
-#define OUTLOG_COPY_MAX   (32u << 20) /* the service's output is not read during a copy */
+#define OUTLOG_COPY_MAX   (32u << 20) /* limits how long a copy blocks reading the service's output */
 
 /* Describes the output from `offset` to the next mark. */
 struct outlog_mark {
@@ -32,10 +32,10 @@ struct outlog_segment {
     uint64_t offset, len;
     uint64_t marks;
     bool legacy;               /* it has no file ix-OFFSET */
-    int64_t first_ms, last_ms; /* by its marks, or else by the time of its file */
+    int64_t first_ms, last_ms; /* from its marks, or else from the file's mtime */
 };
 
-struct outlog_segments { /* by offset; free `items` with mem_free() */
+struct outlog_segments { /* sorted by offset; free `items` with mem_free() */
     struct outlog_segment *items;
     size_t count;
 };
@@ -51,9 +51,9 @@ struct outlog_segments outlog_segments_list(int dir_fd);
 uint64_t outlog_segment_disk_bytes(const struct outlog_segment *s);
 void outlog_segment_remove(int dir_fd, uint64_t offset);
 
-/* Removes the oldest segments while all together exceed `max_bytes`, or their last output is before `oldest_ms`. The
- * last segment stays, because it may be open and because it holds the current offset. A segment from the time
- * of a larger retention is replaced by its end. Returns how many it removed entirely. */
+/* Removes the oldest segments while the total exceeds `max_bytes`, or their last output is before `oldest_ms`. The
+ * last segment stays, because it may be open and it holds the current offset. An oversized segment, written under a
+ * larger retention, is replaced by its tail. Returns the number of segments removed entirely. */
 uint32_t outlog_segments_trim(int dir_fd, const struct outlog_segments *s, uint64_t max_bytes,
                               int64_t oldest_ms);
 

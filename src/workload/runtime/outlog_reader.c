@@ -52,7 +52,7 @@ void outlog_reader_seek(struct outlog_reader *r, uint64_t from, uint64_t stop)
 
 /* ---- positions ---- */
 
-/* The segment that has the offset, or else the first one after it; NULL: it is the end. */
+/* Returns the segment that contains the offset, or else the next one. NULL at the end. */
 static const struct outlog_segment *segment_from(const struct outlog_reader *r, uint64_t offset)
 {
     for (size_t i = 0; i < r->segments.count; i++) {
@@ -75,7 +75,7 @@ uint64_t outlog_reader_since(const struct outlog_reader *r, int64_t wall_ms)
 
         if (s->last_ms < wall_ms)
             continue;
-        if (s->first_ms >= wall_ms) /* a gap before it may be of the period */
+        if (s->first_ms >= wall_ms) /* a gap before this segment may be in the range */
             return i ? segment_end(s - 1) : 0;
         return outlog_marks_after(r->dir_fd, s, wall_ms - !s->legacy, /* earlier= */ s->legacy);
     }
@@ -118,7 +118,7 @@ uint64_t outlog_reader_back(const struct outlog_reader *r, uint64_t before, uint
 
 /* ---- bytes ---- */
 
-/* 0, or -errno. A file that is shorter than it was is as good as removed. */
+/* Returns 0 or -errno. A file that has shrunk counts as removed. */
 static int read_segment(const struct outlog_reader *r, const struct outlog_segment *s,
                         uint64_t from, size_t len, struct buf *out)
 {
@@ -136,7 +136,7 @@ static int read_segment(const struct outlog_reader *r, const struct outlog_segme
     return rc;
 }
 
-/* Appends what is contiguous of [from, to). The result is that of the last read. */
+/* Appends the contiguous prefix of [from, to). Returns the result of the last read. */
 static int read_range(const struct outlog_reader *r, uint64_t from, uint64_t to, struct buf *text,
                       struct buf *marks)
 {
@@ -146,7 +146,7 @@ static int read_range(const struct outlog_reader *r, uint64_t from, uint64_t to,
     while (from < to && (s = segment_from(r, from)) != NULL && s->offset <= from) {
         uint64_t end = smaller(to, segment_end(s));
 
-        if (marks) /* first: they are removed last */
+        if (marks) /* read the marks first, because they are removed after the data */
             outlog_marks_read(r->dir_fd, s, from, end, marks);
         int rc = read_segment(r, s, from, (size_t)(end - from), text);
 
@@ -187,7 +187,7 @@ static int take_gap(struct outlog_reader *r, enum log_gap kind, uint64_t end,
     return 1;
 }
 
-/* The length of the record at `next`; 0: the buffer ends within it. */
+/* Returns the length of the record at `next`, or 0 if the buffer ends within it. */
 static size_t measure_record(struct outlog_reader *r, const uint8_t *text, size_t buffered)
 {
     const struct outlog_mark *marks = (const void *)r->marks.data;

@@ -13,19 +13,20 @@
 #include <unistd.h>
 
 #define FIELD(name)  ((int16_t)offsetof(struct bpf_sock_addr, name))
-#define OF_PORT      3u /* instructions per port */
+#define OF_PORT      3u
 #define OF_FRAME     64u
 #define INSTRUCTIONS (OF_FRAME + OF_PORT * CONTAINER_SPEC_LISTENS_MAX_ITEMS)
 
 #define ALLOW          1
-#define ALLOW_LOW_PORT 3 /* bind: also without CAP_NET_BIND_SERVICE */
+#define ALLOW_LOW_PORT 3 /* allows a bind without CAP_NET_BIND_SERVICE */
 
 struct hook {
     enum bpf_attach_type type;
     bool v6;
-    bool localhost; /* only where the address is */
-    bool reverse;   /* the kernel reports an address: from the host's port back to the inside one */
-    bool required;  /* the others need Linux 5.8 */
+    bool localhost; /* applies only if the address is localhost */
+    /* Maps the host's port back to the container's, in addresses that the kernel reports. */
+    bool reverse;
+    bool required; /* the others need Linux 5.8 */
 };
 
 static const struct hook hooks[] = {
@@ -43,7 +44,7 @@ static const struct hook hooks[] = {
     {BPF_CGROUP_INET6_GETSOCKNAME, .v6 = true, .reverse = true},
 };
 
-/* The registers of a program; the first has what it is about. */
+/* BPF registers. */
 enum { RESULT = 0, CONTEXT = 1, PORT = 2, VALUE = 3 };
 
 struct program {
@@ -70,7 +71,7 @@ static void set(struct program *p, unsigned to, int32_t value)
         (struct bpf_insn){.code = BPF_ALU64 | BPF_MOV | BPF_K, .dst_reg = to & 15u, .imm = value});
 }
 
-/* Passes over `count` instructions unless the register has the value. */
+/* Skips `count` instructions unless the register equals `value`. */
 static void skip_unless(struct program *p, unsigned reg, int32_t value, uint32_t count)
 {
     add(p, (struct bpf_insn){.code = BPF_JMP | BPF_JNE | BPF_K,
@@ -84,9 +85,9 @@ static void jump(struct program *p, uint32_t over)
     add(p, (struct bpf_insn){.code = BPF_JMP | BPF_JA, .off = (int16_t)over});
 }
 
-/* Skips the `rest` instructions that follow unless the address is localhost. Linux takes the unspecified address for
- * that too, and IPv6 sockets, as Java has them, reach it as ::ffff:127.0.0.1. Other loopback addresses are the host's,
- * such as that of its resolver. */
+/* Skips the next `rest` instructions unless the address is localhost. Linux treats the unspecified address as
+ * localhost too, and dual-stack sockets, as in Java, use ::ffff:127.0.0.1. Other loopback addresses belong to the
+ * host, such as that of its resolver. */
 static void want_localhost(struct program *p, bool v6, uint32_t rest)
 {
     static const uint32_t addresses[][4] = {
@@ -138,7 +139,7 @@ static int attach(int group, enum bpf_attach_type type, const struct program *p)
 {
     union bpf_attr attr;
 
-    memset(&attr, 0, sizeof(attr)); /* all of it, also what is between its fields */
+    memset(&attr, 0, sizeof(attr)); /* the padding must be zero too */
     attr.prog_type = type == BPF_CGROUP_INET_SOCK_CREATE ? BPF_PROG_TYPE_CGROUP_SOCK
                                                          : BPF_PROG_TYPE_CGROUP_SOCK_ADDR;
     attr.expected_attach_type = type;
@@ -162,7 +163,7 @@ static int attach(int group, enum bpf_attach_type type, const struct program *p)
     return rc != 0;
 }
 
-/* Its group in cgroup2, as a folder; -1: there is none. */
+/* Opens the cgroup2 directory of a process, or returns -1. */
 static int open_group(pid_t pid)
 {
     struct cgroup_mount mounts[CGROUP_MOUNTS_MAX];

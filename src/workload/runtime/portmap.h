@@ -12,14 +12,14 @@
 
 #include <sys/types.h>
 
-/* For the group that `pid` is in. 0, or 1 with the reason in *why. */
+/* Attaches the mappings to the cgroup of `pid`. Returns 0, or 1 with the reason in `why`. */
 int portmap_attach(pid_t pid, const struct port_map *maps, uint32_t n, char *why, size_t why_size);
 /* Lets all processes of that cgroup bind ports below 1024, also after they change their user. Without cgroup2 or before
  * Linux 5.12 it does nothing. */
 void portmap_allow_low_ports(pid_t pid);
 
-/* Every socket that is created in a cgroup gets the mark: in the directory `dir` or, for NULL, in the cgroup of `pid`.
- * 0, or 1: it cannot be done here. */
+/* Sets `mark` on every socket created in the cgroup `dir` or, if that is NULL, in the cgroup of `pid`. Returns 1 if
+ * this host cannot do that. */
 int portmap_mark_sockets(const char *dir, pid_t pid, uint32_t mark);
 
 #endif

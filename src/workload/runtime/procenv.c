@@ -39,7 +39,7 @@ struct procenv_directories procenv_directories(struct arena *mem, const char *da
     return ret;
 }
 
-/* What stands for the variable that begins here; NULL: none does. */
+/* Returns the value of the variable at the start of `text`, or NULL. */
 static const char *value_at(struct bytes text, const struct procenv_directories *folders,
                             size_t *len)
 {
@@ -63,7 +63,7 @@ struct bytes procenv_resolve(struct arena *mem, struct bytes text,
         const char *value = text.data[at] == '$'
                                 ? value_at(bytes_of(text.data + at, text.len - at), folders, &len)
                                 : NULL;
-        if (value != NULL) { /* it is not looked at again */
+        if (value != NULL) { /* values are not expanded again */
             buf_str(&out, value);
             at += len;
         } else {
@@ -108,7 +108,7 @@ void procenv_fill(struct run_intent *ret, struct arena *mem,
     *id = ulid_text(&ret->instance);
     struct pair *all = arena_array(mem, env_n + 4, sizeof *all);
     ret->env_n = 0;
-    if (ret->container.image.len == 0) { /* which has its own */
+    if (ret->container.image.len == 0) { /* a container has its own defaults */
         add(ret, all, bytes_str("PATH"), bytes_str(ROOT_ENV_PATH));
         add(ret, all, bytes_str("LANG"), bytes_str("C.UTF-8"));
         add(ret, all, bytes_str("HOME"), ret->data_dir);

@@ -50,7 +50,7 @@ bool resolv_conf_is_own(const struct network_start *network)
     return network->resolver || network->dns_n || network->dns_search_n || network->dns_options_n;
 }
 
-/* The container's own words, or else the host's. */
+/* Writes the container's values for a keyword or, if it has none, the host's. */
 static void write_words(struct buf *out, const char *keyword, const char *first,
                         const struct bytes *words, uint32_t n, struct bytes host_text)
 {
@@ -83,7 +83,7 @@ void resolv_conf_write(struct buf *out, const struct network_start *network, str
         write_words(out, "nameserver", "", network->dns, network->dns_n, host_text);
     write_words(out, "search", own ? NAMES_DOMAIN : "", network->dns_search, network->dns_search_n,
                 host_text);
-    /* Three attempts bridge a restart of kithd. The host's options do not apply to its DNS server. */
+    /* Three attempts outlast a restart of kithd. The host's options do not apply to kithd's DNS server. */
     write_words(out, "options", own ? "timeout:2 attempts:3" : "", network->dns_options,
                 network->dns_options_n, bytes_of(host_text.data, own ? 0 : host_text.len));
 }

@@ -16,7 +16,8 @@
 /* Appends the host's file; nothing if there is none. */
 void resolv_conf_read(struct buf *out);
 
-/* The words after a keyword, as resolv.conf(5) has them: of all such lines, but of the last one for "search". */
+/* Collects the words after `keyword` from all matching lines or, for "search", only from the last, as in
+ * resolv.conf(5). Returns their count. */
 uint32_t resolv_conf_words(struct bytes text, const char *keyword, const struct bytes **ret,
                            struct arena *mem);
 
@@ -25,7 +26,8 @@ bool resolv_conf_is_own(const struct network_start *network);
 void resolv_conf_write(struct buf *out, const struct network_start *network,
                        struct bytes host_text);
 
-/* Makes the copy equal to the host's file. Without `create`, only if it exists. 0 or a positive errno. */
+/* Updates the copy from the host's file. Without `create`, a missing copy stays missing. Returns 0 or a positive
+ * errno. */
 int resolv_conf_follow(const char *data, bool create);
 
 #endif

@@ -12,7 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define FILE_MAX (8 << 20) /* an intent with all its bounds reached stays below */
+#define FILE_MAX (8 << 20) /* above the largest possible intent */
 
 bool rundir_path(char out[RUNDIR_PATH_MAX], const char *dir, const char *name, const char *file)
 {

@@ -29,14 +29,14 @@
 #include <sys/types.h>
 
 #define RUNDIR_PATH_MAX 4096
-/* In kith-run: where it tells once that it has started: "+", or "-" and why not. A NUL behind that says that it is this
- * host's own trouble, such as a full disk. */
+/* The descriptor on which kith-run reports the start, once: "+", or "-" and the reason. A trailing NUL marks a
+ * problem of this host, such as a full disk. */
 #define RUNDIR_FD_REPORT 3
-/* Behind the "+" for who `hears` that: the process, and when it was started, as in the file `state`. */
+/* Follows the "+" if run_intent.hears is set: the pid and the start time, as in the file `state`. */
 #define RUNDIR_STARTED_FORMAT "%" PRIu32 " %" PRId64
-/* Before all that, any number of times: it waits for its image, and how that goes. */
+/* Prefix of progress messages, such as for an image fetch. Any number may precede the result. */
 #define RUNDIR_FETCHES '*'
-/* In place of the "-": what is to run before the process failed, as the file `exit` says. */
+/* Replaces the "-" if the before_start hook failed. The file `exit` has its status. */
 #define RUNDIR_HOOK_FAILED '~'
 #define RUNDIR_FD_LOCK     4 /* in kith-run: the open file that holds the lock */
 #define RUNDIR_REPORT_MAX  512
@@ -44,61 +44,64 @@
 /* The marker that every process of an instance carries in its environment. */
 #define RUNDIR_MARKER "KITH_INSTANCE"
 
-/* In the environment of `kith-run check`, not of its program: the time-out in ms and the limit of open
- * files. A variable, so that it and kithd may be of different releases during an upgrade. */
+/* An environment variable for `kith-run check`, hidden from its program: the timeout in ms and the limit of open
+ * files. It is not an argument, so that kith-run and kithd may be of different releases during an upgrade. */
 #define RUNDIR_CHECK        "KITH_CHECK"
 #define RUNDIR_CHECK_FORMAT "%" PRId64 " %" PRIu64
-/* Likewise: the kith-run whose mounts it is to see. */
+/* Likewise: the pid of the kith-run whose mount namespace the check joins. */
 #define RUNDIR_MOUNTS "KITH_CHECK_MOUNTS"
 
-/* Joins up to two names below a folder; false: longer than RUNDIR_PATH_MAX. */
+/* Builds DIR/NAME/FILE, where `file` may be NULL. Returns false if the path is too long. */
 bool rundir_path(char out[RUNDIR_PATH_MAX], const char *dir, const char *name, const char *file);
 
-/* Creates a directory unless it exists. False, with errno: report that, since the next step would fail with ENOENT. */
+/* Creates a directory unless it exists. Returns false with errno. Report that error, since the next step would only
+ * fail with ENOENT. */
 bool rundir_make(const char *dir, mode_t mode);
 
-/* Writes `file` in dir; `sync`: it survives a power cut once this returns. 0, or 1 with errno. */
+/* Atomically replaces `file` in `dir`. With `sync`, it is durable on return. Returns 0, or 1 with errno. */
 int rundir_write(const char *dir, const char *file, struct bytes content, bool sync);
 
-/* The names in a folder survive a power cut once this returns. 0, or not with errno. */
+/* Makes a directory's entries durable. Returns 0, or 1 with errno. */
 int rundir_sync(const char *dir);
 
-/* Reads it whole, into the arena; len 0 when there is none. */
+/* Reads a whole file into `mem`. The result is empty if the file is missing, unreadable or too large. */
 struct bytes rundir_read(const char *dir, const char *file, struct arena *mem);
 
-/* Decode one file; false: absent or not valid. What they point to lies in mem. */
+/* Each decodes one file into `mem`. They return false if it is missing or invalid. */
 bool rundir_intent(const char *dir, struct run_intent *ret, struct arena *mem);
 bool rundir_state(const char *dir, struct run_state *ret, struct arena *mem);
-bool rundir_source(const char *dir, struct run_source *ret, struct arena *mem); /* false: zeroed */
+/* Zeroes *ret on failure. */
+bool rundir_source(const char *dir, struct run_source *ret, struct arena *mem);
 bool rundir_exit(const char *dir, struct run_exit *ret);
 
-/* The lock's open file, close-on-exec, or -1 with errno: EWOULDBLOCK means kith-run holds it. */
+/* Takes the lock, and returns its close-on-exec descriptor, or -1 with errno. EWOULDBLOCK means that kith-run holds
+ * it. */
 int rundir_lock(const char *dir);
 
-/* Removes all but the output and its source. The directory is then no instance any more, and the time of its
- * `lock` says since when. */
+/* Removes the instance's files, except its output and `source`. The directory then no longer counts as an instance,
+ * and the mtime of `lock` records when that happened. */
 void rundir_clean(const char *dir);
 
-/* Removes a folder of files with all in it. */
+/* Removes a directory and the files in it. Not recursive. */
 void rundir_remove(const char *dir);
 
 /* ---- configuration files ---- */
 
 /*
- * The file `files` of a run directory: the contents of an instance's configuration files. kithd writes it
- * before a start and on each change, and notifies kith-run with the signal RUNFILES_NEWS. kith-run writes the actual
- * files.
+ * The file `files` of a run directory has the contents of an instance's configuration files. kithd writes it before a
+ * start and on each change, and notifies kith-run with RUNFILES_CHANGED. kith-run writes the actual files.
  */
 
-#define RUNFILES_NEWS 0 /* in place of a signal's number */
+#define RUNFILES_NEWS 0 /* sent in place of a signal number */
 
-/* Resolves what only the host knows in the texts, and writes it in `dir`, if that says something else. Commands are
- * resolved when they run (exec_plan.h). NULL, or why it cannot be: with *ret_changed for want of this host. */
+/* Resolves the host's paths in the files' contents, and writes `files` if it has changed. Commands are resolved when
+ * they run (exec_plan.h). Returns NULL or an error message. An error with *ret_changed set is a write failure on
+ * this host. */
 const char *runfiles_put(const char *dir, const struct file_spec *files, uint32_t files_n,
                          const struct procenv_directories *folders, bool *ret_changed,
                          struct arena *mem);
 
-/* False: there are none. What *ret points to lies in mem. */
+/* Decodes `files` into `mem`. Returns false if the instance has none. */
 bool runfiles_get(const char *dir, struct run_files *ret, struct arena *mem);
 
 #endif

@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define HELD_MAX (16 << 20) /* struct run_secrets with all its bounds reached stays below */
+#define HELD_MAX (16 << 20) /* above the largest possible struct run_secrets */
 
 const char *runsecrets_problem(const struct run_secrets *all, struct arena *mem)
 {
@@ -124,7 +124,8 @@ void runsecrets_add(struct run_intent *intent, const struct run_secrets *all, st
     intent->env = env;
 }
 
-/* Anybody can put a link of that name there. What is this user's nobody else can replace, since /dev/shm is sticky. */
+/* Any user can create a symbolic link with this name, so check type and owner. There is no race, because /dev/shm is
+ * sticky. */
 void runsecrets_remove(const struct ulid *instance)
 {
     struct arena mem = {0};

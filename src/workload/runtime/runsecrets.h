@@ -14,13 +14,14 @@
 #include <sys/types.h>
 
 #define RUNSECRETS_FD           5
-#define RUNSECRETS_IN_CONTAINER "/run/secrets" /* where a container finds the folder */
+#define RUNSECRETS_IN_CONTAINER "/run/secrets" /* mount point of that directory in a container */
 
-/* NULL, or why they cannot be given as they are to be. */
+/* Returns an error message if a secret cannot be passed in the requested form, otherwise NULL. */
 const char *runsecrets_problem(const struct run_secrets *all, struct arena *mem);
-/* The descriptor, close-on-exec; -1 with errno. */
+/* Writes the secrets to a new close-on-exec memfd. Returns it, or -1 with errno. */
 int runsecrets_hold(const struct run_secrets *all);
-/* Those that the process `runner` holds; 0: this one. False: it holds none of this instance. *ret points into mem. */
+/* Reads into `mem` the secrets that the process `runner` holds, or this process if it is 0. Returns false if it has
+ * none for this instance. */
 bool runsecrets_get(struct run_secrets *ret, pid_t runner, const struct ulid *instance,
                     struct arena *mem);
 
@@ -28,15 +29,15 @@ bool runsecrets_get(struct run_secrets *ret, pid_t runner, const struct ulid *in
 struct bytes runsecrets_value(const struct run_secrets *all, struct bytes name);
 
 bool runsecrets_have_files(const struct run_secrets *all);
-/* The variable that one gives: the value without the end of its last line, as a shell's $(...) has it, or the path of
- * its file. */
+/* Returns the environment variable for one secret: its value without the final newline, as with a shell's $(...), or
+ * the path of its file. */
 struct pair runsecrets_variable(const struct run_secrets *all, uint32_t number, bool boxed,
                                 struct arena *mem);
-/* Adds all of them to the environment of an intent without a container, which then must not be written anywhere. */
+/* Adds the secrets to the environment of a plain process's intent. That intent must never be stored afterwards. */
 void runsecrets_add(struct run_intent *intent, const struct run_secrets *all, struct arena *mem);
 
 char *runsecrets_directory(const struct ulid *instance, struct arena *mem);
-/* Removes that folder, if there is one of this user's. */
+/* Removes the instance's secrets directory, if the current user owns it. */
 void runsecrets_remove(const struct ulid *instance);
 
 #endif

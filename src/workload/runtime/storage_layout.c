@@ -60,7 +60,7 @@ static void restrict_image(const char *path, const char *name)
         restrict_directory(path, name);
 }
 
-/* That release created a container's slot with this mode. A service that runs as root may have chosen another. */
+/* Release 436b2a3 created a container's slot with this mode. A service that runs as root may have chosen another. */
 static void restrict_slot(const char *path, const char *name)
 {
     struct stat st;
@@ -100,7 +100,7 @@ static uint64_t headroom_of(uint64_t size)
     return share < HEADROOM_MIN ? HEADROOM_MIN : share > HEADROOM_MAX ? HEADROOM_MAX : share;
 }
 
-/* A figure of /sys/fs/btrfs/FSID/allocation. 0 without sysfs. */
+/* Reads a counter below /sys/fs/btrfs/FSID/allocation. Returns 0 without sysfs. */
 static uint64_t allocation(const struct btrfs_ioctl_fs_info_args *info, const char *name)
 {
     struct buf path = {0}, text = {0};
@@ -151,7 +151,7 @@ bool pool_layout_measure(const char *root, struct pool_space *ret)
         minus(ret->metadata + ret->unallocated,
               allocation(&info, "metadata/bytes_used") + allocation(&info, "global_rsv_size"));
 
-    /* Free space in chunks of data is of no use to metadata, and every write needs some of those. */
+    /* Every write needs metadata space, which free space in data chunks cannot provide. */
     ret->left = metadata_left < METADATA_LEFT_MIN
                     ? 0
                     : minus((uint64_t)fs.f_bavail * fs.f_frsize, uncommitted);

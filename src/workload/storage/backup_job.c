@@ -21,7 +21,7 @@
 
 bool backup_job_fail(struct backup_job *job, const char *format, ...)
 {
-    struct buf why = {0}; /* the arguments may point into the former reason */
+    struct buf why = {0}; /* the arguments may point into job->why */
     va_list args;
 
     va_start(args, format);
@@ -115,7 +115,7 @@ bool backup_job_remove(struct backup_job *job, const char *path)
            backup_job_fail(job, "%s", subprocess_reason(&rm, &job->mem));
 }
 
-/* The reserve is that of a move: the registry and the services need a disk that takes writes. */
+/* The same reserve as for a move: the cluster state and the services need a writable disk. */
 static uint64_t reserve_of(const struct statvfs *disk)
 {
     uint64_t reserve = (uint64_t)disk->f_blocks * disk->f_frsize / MOVE_RESERVE_SHARE;

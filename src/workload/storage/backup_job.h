@@ -37,7 +37,7 @@ bool backup_job_fail(struct backup_job *job, const char *format, ...)
 
 /* A path in the workspace. */
 char *backup_job_path(struct backup_job *job, const char *name);
-/* The directory that a part is a copy of. NULL: the order names an invalid one. */
+/* Returns the directory that a part backs up, or NULL if its name is invalid. */
 char *backup_job_source(struct backup_job *job, const struct backup_part *part);
 
 struct backup_entry {
@@ -52,9 +52,9 @@ struct backup_entries {
 
 /* The entries of a directory, in the job's memory. */
 struct backup_entries backup_job_list(struct backup_job *job, const char *directory);
-/* With mode 0700, unless it exists. */
+/* Creates the directory with mode 0700, unless it exists. */
 bool backup_job_mkdir(struct backup_job *job, const char *path);
-/* It is held until this process ends. A task that was killed may need a moment to let go. */
+/* Waits for the lock, which a killed task may still hold briefly. It is held until this process exits. */
 bool backup_job_lock(struct backup_job *job, const char *directory);
 bool backup_job_rename(struct backup_job *job, const char *from, const char *to);
 /* Flushes the whole file system of a directory. */
@@ -62,9 +62,9 @@ bool backup_job_sync(struct backup_job *job, const char *directory);
 /* Removes a tree, if it exists. */
 bool backup_job_remove(struct backup_job *job, const char *path);
 
-/* The bytes that the disk of a directory has free beyond its reserve. */
+/* Returns the free bytes on a directory's disk, beyond the reserve. */
 uint64_t backup_job_room(const char *directory);
-/* Whether that is at least this much. `what` names the addition in the reason. */
+/* Fails unless `bytes` are free beyond the reserve. `what` describes the new data in the error message. */
 bool backup_job_has_room(struct backup_job *job, const char *directory, uint64_t bytes,
                          const char *what);
 

@@ -52,7 +52,7 @@ static bool open_workspace(struct backup_job *job)
     const char *data = arena_printf(&job->mem, "%s/data", job->data);
 
     job->workspace = job->root;
-    if (mkdir(data, 0711) == 0) /* services pass through it, whatever the umask */
+    if (mkdir(data, 0711) == 0) /* services must be able to traverse it, whatever the umask */
         chmod(data, 0711);
     if (!backup_job_mkdir(job, job->root))
         return false;

@@ -16,13 +16,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define MARGIN_S  2 /* the kernel stamps files by a coarse clock */
+#define MARGIN_S  2 /* file timestamps come from a coarse clock */
 #define DEPTH_MAX 256
 #define DIRECTORY (O_RDONLY | O_DIRECTORY)
 
 enum { RSYNC_PARTIAL = 23, RSYNC_VANISHED = 24 };
 
-/* ---- what has to be copied ---- */
+/* ---- finding changed files ---- */
 
 static bool flush(int dir, const char *name)
 {
@@ -57,7 +57,7 @@ static bool scan_file(struct local_copy_pass *p, int source, int copy, const cha
     return true;
 }
 
-/* Closes both descriptors. False with errno. What vanishes meanwhile is left to rsync. */
+/* Closes both descriptors. Returns false with errno. Entries that vanish meanwhile are left to rsync. */
 static bool scan(struct local_copy_pass *p, int source, int copy, unsigned depth)
 {
     DIR *entries = source >= 0 && depth < DEPTH_MAX ? fdopendir(source) : NULL;
@@ -77,7 +77,8 @@ static bool scan(struct local_copy_pass *p, int source, int copy, unsigned depth
 
             ok = scan(p, beneath_open(source, e->d_name, DIRECTORY, BENEATH_NO_LINKS), below,
                       depth + 1);
-        } else if (st.st_ctim.tv_sec >= p->since_s) { /* a snapshot may share its copy */
+        } else if (st.st_ctim.tv_sec >= p->since_s) {
+            /* A snapshot may have a hard link to its copy. */
             ok = discard(copy, e->d_name);
         }
     }
@@ -112,7 +113,7 @@ static bool run_rsync(struct local_copy_pass *p, int view, const char *copy)
     if (status == 0 || (status == RSYNC_VANISHED && p->live) ||
         (status == RSYNC_PARTIAL && !p->strict))
         return true;
-    /* Its last line only counts the errors. */
+    /* Use rsync's first line, because the last is only a summary. */
     const char *reason = *rsync.errors ? rsync.errors : subprocess_reason(&rsync, &job->mem);
 
     return backup_job_fail(job, "cannot copy the data: %.*s", (int)strcspn(reason, "\n"), reason);
@@ -145,7 +146,7 @@ bool local_copy_directory(struct local_copy_pass *p, const char *path, const cha
 
 /* ---- all parts ---- */
 
-/* 0 if it is missing, or was written by a clock that has since been set back. */
+/* Returns 0 if the stamp is missing or in the future. */
 static int64_t read_stamp(struct backup_job *job)
 {
     struct bytes text = rundir_read(job->workspace, BACKUP_STAMP, &job->mem);
@@ -187,8 +188,8 @@ static bool copy_all(struct local_copy_pass *p)
     return true;
 }
 
-/* The copy is not synced, so after a power loss a file in it may have the right size and time but not its contents.
- * The stamp therefore counts only within one boot, and for the same parts. */
+/* The copy is not synced, so after a power loss a file in it may have the right size and time but wrong contents.
+ * The stamp is therefore valid only within one boot, and for the same parts. */
 static const char *identity_of(struct backup_job *job)
 {
     char boot[PROCFS_BOOT_ID_LEN + 1];

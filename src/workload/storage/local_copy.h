@@ -10,9 +10,10 @@
  */
 #include "workload/storage/backup_job.h"
 
-/* While the service runs. `strict`: no pass follows, so a file that cannot be copied is a failure. */
+/* A live pass, while the service runs. Set `strict` if no pass follows, so that a file that cannot be copied is an
+ * error. */
 bool local_copy_update(struct backup_job *job, bool strict);
-/* While it is paused. */
+/* The final pass, while the service is paused. */
 bool local_copy_complete(struct backup_job *job);
 
 /* ---- one directory, also for other copies ---- */
@@ -22,15 +23,15 @@ struct local_copy_pass {
     bool live, strict;
     int64_t since_s;             /* files that have changed since then are copied */
     const char *const *excluded; /* as for tree_scan_excludes(), at most 4 */
-    /* Gets the size of what is about to be copied. False, with the job's reason, refuses that. */
+    /* Called with the number of bytes about to be copied. To abort, it sets the job's error and returns false. */
     bool (*make_room)(void *arg, uint64_t bytes);
     void *arg;
-    /* Filled in: */
+    /* Results: */
     bool partial;   /* a file could not be copied */
-    uint64_t bytes; /* of the last directory */
+    uint64_t bytes; /* to copy, for the last directory */
 };
 
-/* What a later pass takes as `since_s` if a live one starts now and is not partial. */
+/* Returns the `since_s` for later passes, if a live pass starts now and is not partial. */
 int64_t local_copy_stamp(void);
 bool local_copy_directory(struct local_copy_pass *p, const char *path, const char *copy);
 

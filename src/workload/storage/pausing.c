@@ -15,7 +15,8 @@
 #include <unistd.h>
 
 #define LOOK_US 2000
-/* After this time a thread may still be in a system call, such as fsync(). A crash could have cut that call, too. */
+/* After this time, a thread that is still in a system call, such as fsync(), counts as stopped. A crash could have
+ * interrupted that call too. */
 #define SETTLE_US (2 * KITH_SEC)
 
 enum { GUARD_TOLD, GUARD_TIMED_OUT };
@@ -34,7 +35,7 @@ static void continue_all(const struct buf *stopped)
     }
 }
 
-/* It sends the signals itself, so none can arrive after it has continued the processes. */
+/* The guard sends SIGSTOP itself, so that none can arrive after it has resumed the processes. */
 static int guard(int from, kith_time until_us)
 {
     struct buf stopped = {0};
@@ -73,8 +74,8 @@ static bool is_among(const struct buf *known, const struct procfs_process *one)
     return false;
 }
 
-/* One look at an instance. A process that somebody else has stopped stays so. False: one of its threads can still
- * run. */
+/* One pass over an instance's processes. Those that were already stopped are not resumed later. Returns false if a
+ * thread can still run. */
 static bool stop_instance(struct pausing *p, const struct run_state *state)
 {
     bool patient = clock_now_us() < p->began_us + SETTLE_US, stopped = true;
@@ -97,7 +98,7 @@ static bool stop_instance(struct pausing *p, const struct run_state *state)
     return stopped;
 }
 
-/* A process may fork between the list and its stop, so two looks in a row have to find nothing. */
+/* A process may fork between the listing and its stop, so two consecutive passes must find nothing running. */
 static bool stop_all(struct pausing *p, struct backup_job *job)
 {
     struct run_state *states = arena_array(&job->mem, job->order.instances_n, sizeof(*states));
@@ -150,7 +151,7 @@ bool pausing_end(struct pausing *p, struct backup_job *job)
     close(p->to_guard);
     waitpid(p->guard, &status, 0);
     job->result.paused_ms = (uint32_t)((clock_now_us() - p->began_us) / KITH_MS) + 1;
-    if (!WIFEXITED(status)) /* it was killed, so they have stayed paused */
+    if (!WIFEXITED(status)) /* the guard was killed, so the processes are still stopped */
         continue_all(&p->told);
     buf_deinit(&p->told);
     if (!WIFEXITED(status) || WEXITSTATUS(status) == GUARD_TOLD)

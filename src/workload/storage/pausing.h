@@ -2,9 +2,9 @@
 #define KITH_BACKUP_PAUSING_H
 /*
  * Stops all processes of the job's instances with SIGSTOP, which also works without root and without cgroups. Their
- * files then are as a crash would have left them.
+ * files are then crash-consistent.
  *
- * A second process continues them, at the end of the copy, when the job's time is over, or when this process dies.
+ * A guard process resumes them at the end of the copy, after the job's pause timeout, or when this process dies.
  */
 #include "workload/storage/backup_job.h"
 
@@ -14,12 +14,12 @@ struct pausing {
     pid_t guard;
     int to_guard;
     kith_time began_us;
-    struct buf told; /* of struct procfs_process: those that the guard is to stop */
+    struct buf told; /* array of struct procfs_process, as sent to the guard */
 };
 
-/* pausing_end() has to follow, also after a failure. */
+/* Always call pausing_end() afterwards, even on failure. */
 bool pausing_begin(struct pausing *ret, struct backup_job *job);
-/* False: they were continued earlier. Sets the result's paused_ms. */
+/* Resumes the processes, and sets the result's paused_ms. Returns false if the timeout had already resumed them. */
 bool pausing_end(struct pausing *p, struct backup_job *job);
 
 #endif

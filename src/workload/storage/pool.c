@@ -61,7 +61,7 @@ bool pool_exists(struct backup_job *job)
     return access(p.image, F_OK) == 0 || is_btrfs(p.root) || pool_plain_read(&p);
 }
 
-/* Serializes mounts and changes of size. The caller closes the descriptor. -1: it has failed. */
+/* Serializes mounts and resizes. Returns a descriptor that the caller closes, or -1. */
 static int lock_image(struct pool *p)
 {
     int fd = open(p->above, DIRECTORY);
@@ -109,8 +109,8 @@ static bool create_image(struct pool *p)
     return ok;
 }
 
-/* Another mount namespace may still have the image mounted, and two loop devices on it would corrupt it. Some file
- * systems have no direct I/O. NULL: it has failed. */
+/* Uses --nooverlap, because another mount namespace may still have the image mounted, and two loop devices would
+ * corrupt it. Retries without direct I/O, which some file systems lack. Returns the device, or NULL. */
 static const char *attach(struct pool *p)
 {
     struct arena *mem = &p->job->mem;
@@ -176,7 +176,7 @@ static bool provide_btrfs(struct pool *p)
     if (is_mounted(p))
         return true;
     if (access(p->image, F_OK) != 0 && !create_image(p)) {
-        if (is_new) /* otherwise it shows that there was an image */
+        if (is_new) /* a leftover mount point would suggest that an image existed */
             (void)rmdir(p->root);
         return false;
     }
@@ -203,7 +203,7 @@ static bool provide(struct pool *p, bool create)
 bool pool_open(struct pool *p, struct backup_job *job, bool create)
 {
     locate(p, job);
-    if (mkdir(p->above, 0711) == 0) /* services pass through it, whatever the umask */
+    if (mkdir(p->above, 0711) == 0) /* services must be able to traverse it, whatever the umask */
         chmod(p->above, 0711);
 
     const char *path = arena_printf(&job->mem, "%s.lock", p->root);
@@ -232,7 +232,7 @@ bool pool_remove_if_empty(struct pool *p)
         pool_plain_remove(p);
         return true;
     }
-    /* This process still holds the lock of the set that it has deleted. */
+    /* MNT_DETACH, because this process still holds the lock of the set that it has deleted. */
     if (p->image && (umount2(p->root, MNT_DETACH) != 0 || unlink(p->image) != 0))
         return fail(p, "delete", p->image);
     (void)rmdir(p->root);
@@ -260,7 +260,7 @@ static bool resize(struct pool *p)
     return ok;
 }
 
-/* It takes twice the headroom if the disk has that, so that it grows seldom. */
+/* Aims for twice the headroom if the disk allows, so that the pool grows less often. */
 static bool grow(struct pool *p, const struct stat *image, uint64_t lacking, uint64_t headroom)
 {
     uint64_t size = (uint64_t)image->st_size, more = lacking + headroom;
@@ -336,7 +336,7 @@ bool pool_reserve(struct pool *p, uint64_t bytes, const char **ret_warning)
 
 /* ---- subvolumes ---- */
 
-/* Opens the directory above a path, and copies its last component. -1 with errno. */
+/* Opens the parent directory of a path, and copies the last component to `name`. Returns -1 with errno. */
 static int split(struct pool *p, const char *path, char *name, size_t size)
 {
     const char *slash = strrchr(path, '/');

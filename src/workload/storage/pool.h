@@ -23,16 +23,16 @@ struct pool {
     const char *fallback; /* why it is a plain pool; NULL: it is btrfs */
     int users;            /* a shared lock, which keeps the pool from being removed */
     /* For read-only snapshots in a plain pool (pool_mirror.h): */
-    bool writers_stopped; /* set by the caller */
-    bool needs_pause;     /* the snapshot was not taken */
+    bool writers_stopped; /* input: no service is writing */
+    bool needs_pause;     /* result: the snapshot was not taken, and needs the services paused */
 };
 
 bool pool_exists(struct backup_job *job);
-/* Mounts it if need be. It is held until the process ends. */
+/* Mounts the pool if needed, and protects it from removal until this process exits. */
 bool pool_open(struct pool *p, struct backup_job *job, bool create);
-/* Enlarges it so that this much fits beside its headroom. If only the headroom is short, that is a warning. */
+/* Grows the pool so that `bytes` fit in addition to the headroom. A lack of headroom alone is only a warning. */
 bool pool_reserve(struct pool *p, uint64_t bytes, const char **ret_warning);
-/* Does nothing while it has contents. Fails if it is empty and another task has it open. */
+/* Does nothing unless the pool is empty. Fails if it is empty and another task has it open. */
 bool pool_remove_if_empty(struct pool *p);
 
 /* These take absolute paths. Each is atomic. Snapshots and deletions need the lock of the set. */
@@ -40,11 +40,12 @@ bool pool_subvolume_create(struct pool *p, const char *path);
 bool pool_subvolume_snapshot(struct pool *p, const char *from, const char *path, bool read_only);
 bool pool_subvolume_seal(struct pool *p, const char *path);   /* makes it a read-only snapshot */
 bool pool_subvolume_delete(struct pool *p, const char *path); /* if it exists */
-/* Writes the stream that `btrfs receive` reads to `out`. `parent` NULL: all of the snapshot, not only its changes. */
+/* Writes a stream for `btrfs receive` to `out`: incremental from `parent`, or full if that is NULL. */
 bool pool_subvolume_send(struct pool *p, const char *path, const char *parent, int out);
-/* It cannot be deleted until this process ends. False without a reason: it does not exist. */
+/* Protects a subvolume from deletion until this process exits. Returns false, without setting a reason, if it does
+ * not exist. */
 bool pool_subvolume_hold(const char *path);
-/* False without a reason: it is no subvolume. */
+/* Returns false, without setting a reason, if the path is not a subvolume. */
 bool pool_subvolume_info(const char *path, struct btrfs_ioctl_get_subvol_info_args *ret);
 
 #endif

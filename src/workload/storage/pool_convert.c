@@ -11,7 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define STAGED ".staged" /* what takes the volume's name; after the exchange, what had it */
+#define STAGED ".staged" /* the new copy before the exchange, and the old one after it */
 
 static bool leaves(const struct pool_set *s)
 {
@@ -24,7 +24,8 @@ static char *in_live(struct pool_set *s, const char *prefix, const char *suffix)
                         ulid_text(&s->order->volume).s, suffix);
 }
 
-/* A data directory belongs to its service's user, who must not reach a copy that root is writing to. */
+/* The private directory around the copy. A data directory belongs to its service's user, who must not reach it while
+ * root is writing to it. */
 static char *enclosure(struct pool_set *s)
 {
     return leaves(s) ? pool_set_place(s, &s->order->volume, POOL_INCOMING)
@@ -97,7 +98,8 @@ bool pool_convert_prepare(struct pool_set *s)
 
     if (has_arrived(s))
         return true;
-    if (!copy(s, &pass) || !backup_job_sync(s->job, copy_path(s))) /* not while services are down */
+    /* Sync now, while the services are still up. */
+    if (!copy(s, &pass) || !backup_job_sync(s->job, copy_path(s)))
         return false;
     s->result.since_ms = pass.partial ? s->order->since_ms : began_s * 1000;
     return true;
@@ -105,7 +107,7 @@ bool pool_convert_prepare(struct pool_set *s)
 
 /* ---- switching ---- */
 
-/* Only renames them: deleting many files would keep the services down. */
+/* Only renames the old data, because deleting many files would prolong the downtime. */
 static void retire(struct pool_set *s, const char *staged)
 {
     struct arena *mem = &s->job->mem;
@@ -119,7 +121,7 @@ static void retire(struct pool_set *s, const char *staged)
     pool_layout_unlink(staged);
 }
 
-/* What an interrupted attempt has staged is older than the volume. */
+/* First discards anything staged by an interrupted attempt, which is outdated. */
 static bool stage(struct pool_set *s, const char *staged)
 {
     struct backup_job *job = s->job;

@@ -1,8 +1,8 @@
 #ifndef KITH_BACKUP_POOL_CONVERT_H
 #define KITH_BACKUP_POOL_CONVERT_H
 /*
- * Brings a volume into the pool, out of it, or into another copy set. The volume is whatever DATA/data/_volumes/ID
- * leads to, and one atomic exchange of that name switches it to the finished copy.
+ * Moves a volume into the pool, out of it, or into another copy set. DATA/data/_volumes/ID defines where the volume is,
+ * and one atomic exchange of that name switches to the finished copy.
  */
 #include "workload/storage/pool_set.h"
 

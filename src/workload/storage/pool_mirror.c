@@ -14,7 +14,7 @@
 #include <string.h>
 
 #define STAMP        "stamp"
-#define SLOW_PASS_US (2 * KITH_SEC) /* then much may have changed again, and one more follows */
+#define SLOW_PASS_US (2 * KITH_SEC) /* after a slower pass much may have changed, so run another */
 
 /* Other tasks write these without the lock of the set. */
 static const char *const working_files[] = {".*" POOL_INCOMING, ".*" POOL_FORMER, NULL};
@@ -22,12 +22,12 @@ static const char *const working_files[] = {".*" POOL_INCOMING, ".*" POOL_FORMER
 struct mirror {
     struct backup_job *job;
     const char *live, *directory;
-    int64_t since_s; /* it has every change from before; 0: nothing is known */
+    int64_t since_s; /* the mirror has all changes before this time; 0: unknown */
 };
 
 /* ---- the stamp ---- */
 
-/* The mirror may not have been synced, so its stamp counts only within one boot. */
+/* The mirror may not have been synced, so its stamp is valid only within one boot. */
 static const char *identity_of(const struct mirror *m)
 {
     char boot[PROCFS_BOOT_ID_LEN + 1];
@@ -36,7 +36,7 @@ static const char *identity_of(const struct mirror *m)
     return arena_printf(&m->job->mem, " %s %s", boot, m->live);
 }
 
-/* It decreases when the wall clock is set back, after which changes look older than they are. */
+/* This offset decreases when the wall clock is set back, which would make changes look older than they are. */
 static int64_t clock_offset_us(void)
 {
     return clock_wall_us() - clock_boot_us();

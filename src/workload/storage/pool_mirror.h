@@ -10,7 +10,7 @@
  */
 #include "workload/storage/pool.h"
 
-/* Makes `directory`/d equal to `live` at one instant. False with the pool's `needs_pause` is no failure. */
+/* Makes `directory`/d a point-in-time copy of `live`. Returning false with p->needs_pause set is not an error. */
 bool pool_mirror_update(struct pool *p, const char *live, const char *directory);
 
 #endif

@@ -17,7 +17,7 @@
 #include <sys/mount.h>
 #include <unistd.h>
 
-/* ---- what the host lacks ---- */
+/* ---- detection of btrfs support ---- */
 
 static bool lacks_program(struct pool *p, const char *name)
 {
@@ -26,7 +26,7 @@ static bool lacks_program(struct pool *p, const char *name)
     return subprocess_run(&version, &p->job->mem) == SUBPROCESS_ABSENT;
 }
 
-/* Closes the descriptor. Returns errno if there is none. */
+/* Returns errno if `fd` is -1. Otherwise closes it and returns 0. */
 static int error_of(int fd)
 {
     if (fd < 0)
@@ -103,7 +103,7 @@ const char *pool_plain_read(struct pool *p)
 
 /* ---- trees ---- */
 
-/* A name in the set that `path` is part of. */
+/* Returns the path of `name` in the set that contains `path`. */
 static const char *in_set(struct pool *p, const char *path, const char *name)
 {
     return arena_printf(&p->job->mem, "%.*s/%s", (int)(strlen(p->root) + 1 + ULID_TEXT_LEN), path,
@@ -115,7 +115,7 @@ static bool discard_draft(struct pool *p, const char *path)
     return backup_job_remove(p->job, in_set(p, path, POOL_PLAIN_DRAFT));
 }
 
-/* A free name, in a directory that keeps the services' users away from their files. NULL: it has failed. */
+/* Returns an unused path in a directory that the services' users cannot enter, or NULL on failure. */
 static const char *open_draft(struct pool *p, const char *path)
 {
     return discard_draft(p, path) && backup_job_mkdir(p->job, in_set(p, path, POOL_PLAIN_DRAFT))
@@ -123,7 +123,7 @@ static const char *open_draft(struct pool *p, const char *path)
                : NULL;
 }
 
-/* `how` is an option of cp. A copy that has failed is removed: the services need the space more. */
+/* `option` is passed to cp. A failed copy is removed, because the services need the space more. */
 static bool copy(struct pool *p, const char *how, const char *from, const char *path)
 {
     struct backup_job *job = p->job;

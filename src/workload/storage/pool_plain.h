@@ -4,8 +4,8 @@
  * The pool of a host that cannot use btrfs: the same layout (workload/runtime/storage_layout.h) in plain directories.
  * Only pool.c decides whether it is used.
  *
- * Read-only snapshots share unchanged files by hard links. A writable one is a full copy. A tree gets and loses its
- * name by a rename from or to SET/draft/d, so the caller holds the lock of the set.
+ * Read-only snapshots share unchanged files by hard links. A writable one is a full copy. Trees are created and deleted
+ * by a rename from or to SET/draft/d, so the caller must hold the lock of the set.
  */
 #include "workload/storage/pool.h"
 
@@ -13,15 +13,16 @@
 #define POOL_PLAIN_MIRROR "mirror" /* in a set: pool_mirror.h */
 #define POOL_PLAIN_DRAFT  "draft"
 
-/* Why this host cannot have a btrfs pool, if the cause is a lasting one. Otherwise NULL. */
+/* Returns why this host cannot have a btrfs pool, if the cause is permanent. Otherwise NULL. */
 const char *pool_plain_reason(struct pool *p, bool is_on_btrfs);
 /* These two are atomic. */
 bool pool_plain_create(struct pool *p, const char *reason);
 void pool_plain_remove(struct pool *p);
-/* The reason that it was created with. NULL: there is no plain pool. */
+/* Returns the reason recorded at creation, or NULL if there is no plain pool. */
 const char *pool_plain_read(struct pool *p);
 
-/* As pool_subvolume_snapshot(). A read-only one is of a generation, and a writable one is of a snapshot. */
+/* Like pool_subvolume_snapshot(). `from` is a generation for a read-only snapshot, and a snapshot for a writable
+ * one. */
 bool pool_plain_snapshot(struct pool *p, const char *from, const char *path, bool read_only);
 /* A second read-only snapshot with the contents of `from`. */
 bool pool_plain_link(struct pool *p, const char *from, const char *path);

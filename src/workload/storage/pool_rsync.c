@@ -18,8 +18,8 @@ enum method { METHOD_SAME = '=', METHOD_TIMES = 't', METHOD_CHECKSUMS = 'c' };
 
 enum owners {
     OWNERS_ANY,     /* the sender is root */
-    OWNERS_SENDER,  /* it is not, and all files are its own */
-    OWNERS_FOREIGN, /* it is not, and some are not */
+    OWNERS_SENDER,  /* the sender is unprivileged, and owns all files */
+    OWNERS_FOREIGN, /* the sender is unprivileged, and some files have other owners */
 };
 
 /* "METHOD PARENT BYTES OWNERS" */
@@ -55,7 +55,8 @@ bool pool_rsync_send(struct pool_set *s, const struct ulid *parent)
     struct arena *mem = &s->job->mem;
     const char *snapshot = pool_set_snapshot(s, &s->order->snapshot.id);
     struct header h = describe(s, snapshot, parent);
-    /* What run_client() would ask a remote shell to run. The letters after the dot are features of rsync 3.2. */
+    /* The server command that run_client()'s rsync would start through a remote shell. The letters after the dot are
+     * features of rsync 3.2. */
     struct subprocess rsync = {
         .argv = (const char *[]){"rsync", "--server", "--sender",
                                  h.method == METHOD_CHECKSUMS ? "-lHogDtpAXrcSze.LsfxCIv"
@@ -103,7 +104,7 @@ static const char *choose_basis(struct pool_set *s, const struct header *h)
     return NULL;
 }
 
-/* The remote shell joins rsync to the stream, and ends with it. */
+/* The --rsh command connects rsync to the stream, and exits when that closes. */
 static void make_arguments(const char *argv[ARGS_MAX], struct pool_set *s, const struct header *h,
                            const char *basis)
 {
@@ -141,7 +142,7 @@ static bool run_client(struct pool_set *s, const struct header *h, const char *b
     make_arguments(argv, s, h, basis);
     if (subprocess_run(&rsync, &s->job->mem) == 0)
         return true;
-    /* Its last line only counts the errors. */
+    /* Use rsync's first line, because the last is only a summary. */
     const char *why = *rsync.errors ? rsync.errors : subprocess_reason(&rsync, &s->job->mem);
 
     return backup_job_fail(s->job, "%.*s", (int)strcspn(why, "\n"), why);
@@ -157,7 +158,7 @@ static bool prepare(struct pool_set *s, const struct header *h, const char *basi
     return pool_subvolume_create(&s->pool, path);
 }
 
-/* With root, the services run as other users than the sender's, who must not own a generation here either. */
+/* Under root, services run as other users than an unprivileged sender, who must not own a generation here either. */
 static bool accepts(struct backup_job *job, enum owners owners)
 {
     if (geteuid() == 0)

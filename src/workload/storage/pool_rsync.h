@@ -1,15 +1,15 @@
 #ifndef KITH_BACKUP_POOL_RSYNC_H
 #define KITH_BACKUP_POOL_RSYNC_H
 /*
- * A pass (pool_transfer.h) in which one of the pools is a plain one. The sender writes a line about the snapshot, and
- * then serves rsync's protocol, unless the snapshot is the same as its parent.
+ * A snapshot transfer (pool_transfer.h) in which at least one pool is plain. The sender writes a header line, and then
+ * serves rsync's protocol, unless the snapshot is the same as its parent.
  *
- * rsync skips files whose size and time are unchanged, which writes through mmap can defeat. So the sender compares
- * the snapshot with the parent first, and asks for checksums if there is such a file, or no parent.
+ * rsync skips files whose size and time are unchanged, which writes through mmap can defeat. So the sender compares the
+ * snapshot with the parent first, and requests checksums if there is such a file, or no parent.
  *
- * The receiving rsync can write only in the set's directory (write_limit.h).
- * Without root it cannot keep owners, so it takes snapshots only from another kithd without root that owns all
- * their files. These become its own. With root it takes them only from another one with root.
+ * The receiving rsync can write only in the set's directory (write_limit.h). An unprivileged receiver cannot preserve
+ * owners, so it accepts only an unprivileged sender that owns all the files, and becomes their owner. A root receiver
+ * accepts only a root sender.
  */
 #include "workload/storage/pool_set.h"
 

@@ -118,7 +118,7 @@ bool pool_set_open_passage(struct pool_set *s)
 
     for (size_t i = 0; i < sizeof(paths) / sizeof(*paths); i++) {
         struct stat st;
-        /* On btrfs even the same mode is a change, after which a former home would keep its data aside. */
+        /* On btrfs, even setting the same mode counts as a change, which would make a previous home retain its data. */
         bool is_set = stat(paths[i], &st) == 0 && (st.st_mode & 07777) == POOL_PASSAGE;
 
         if (!is_set && chmod(paths[i], POOL_PASSAGE) != 0)

@@ -3,8 +3,8 @@
 /*
  * The directory of one copy set in the pool (workload/runtime/storage_layout.h).
  *
- * Names that start with a dot and end in one of the suffixes below are working files. They stand next to the volumes,
- * because btrfs renames only within a subvolume.
+ * Names that start with a dot and end in one of the suffixes below are working files. They are stored next to the
+ * volumes, because btrfs renames only within a subvolume.
  */
 #include "core/wire/gen/copy.h"
 #include "workload/storage/pool.h"
@@ -12,10 +12,10 @@
 #define POOL_LIVE     "live-"
 #define POOL_INCOMING ".incoming" /* a copy that is not complete */
 #define POOL_FORMER                                                                                \
-    ".former" /* data that have a complete copy elsewhere; the next snapshot deletes them */
+    ".former" /* Data that has a complete copy elsewhere. The next snapshot deletes it. */
 
 #define POOL_LABEL     ".label"    /* a file in a generation: pool_snapshots.h */
-#define POOL_NO_PARENT "no-parent" /* a file in the set: the next pass transfers everything */
+#define POOL_NO_PARENT "no-parent" /* a file in the set: the next transfer is a full one */
 
 struct pool_set {
     struct pool pool;
@@ -33,25 +33,26 @@ char *pool_set_snapshot(struct pool_set *s, const struct ulid *id);
 
 /* pool_reserve(), with its warning in the result. */
 bool pool_set_reserve(struct pool_set *s, uint64_t bytes);
-/* Waits for a task of the set that was killed. The lock is held until the process ends. */
+/* Waits for the set's lock, which a killed task may still hold. It is held until this process exits. */
 bool pool_set_lock(struct pool_set *s, bool create);
 
 /* DATA/data/_volumes/ID, or the path of a data directory. With a suffix, the working file next to it. */
 char *pool_set_place(struct pool_set *s, const struct ulid *volume, const char *suffix);
-/* What the link of a volume in the order's generation has after POOL_LINK_PREFIX. */
+/* Returns the link target for a volume in the order's generation, without POOL_LINK_PREFIX. */
 char *pool_set_target(struct pool_set *s, const struct ulid *volume);
-/* Removes a data directory's link if it leads into this set, so that no later instance starts on former data. */
+/* Removes a data directory's link if it points into this set, so that no later instance starts on outdated data. */
 void pool_set_vacate(struct pool_set *s, const char *directory);
-/* On a host that is not the home: vacates the data directories, and removes other links to data that are gone. */
+/* On a host that is not the home: removes the links of the data directories, and dangling links into this set. */
 void pool_set_unlink(struct pool_set *s);
 /* Lets services reach their data directories in the order's generation. */
 bool pool_set_open_passage(struct pool_set *s);
 
-/* Deletes the snapshots other than the order's own and those that it keeps. */
+/* Deletes all snapshots except order->snapshot and those in order->keep. */
 void pool_set_prune(struct pool_set *s);
-/* Deletes what a plain pool keeps for the next snapshot of the home, and what an interrupted task has left. */
+/* Deletes a plain pool's mirror (pool_mirror.h), and the draft of an interrupted task. */
 bool pool_set_drop_mirror(struct pool_set *s);
-/* Deletes the generations that have nothing to lose, and counts the others but the order's own as `aside`. */
+/* Deletes the other generations that are superseded, empty or unchanged. The rest are retained, and counted in
+ * result.aside. */
 bool pool_set_tidy(struct pool_set *s);
 
 #endif

@@ -18,7 +18,7 @@ struct saving {
     struct backup_job *job;
     const struct snapshot_order *order;
     const char *saved, *live;
-    const char *staged; /* what becomes the generation; after the exchange, what was it */
+    const char *staged; /* the restored data before the exchange, and the old generation after it */
     struct snapshot_result result;
 };
 
@@ -65,7 +65,7 @@ static bool write_label(struct saving *s, const char *subvolume, const struct ul
 
 /* ---- snapshots ---- */
 
-/* One that an interrupted attempt has left may be older than the data. */
+/* Replaces a snapshot left by an interrupted attempt, which may be outdated. */
 static bool create(struct saving *s)
 {
     const char *path = path_of(s, &s->order->create), *warning = NULL;
@@ -155,7 +155,7 @@ static bool list(struct saving *s)
     return true;
 }
 
-/* Deleting comes first, since a full pool takes no snapshot. */
+/* Delete first, because a full pool cannot take a snapshot. */
 static bool run(struct saving *s)
 {
     const struct snapshot_order *order = s->order;

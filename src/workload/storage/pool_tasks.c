@@ -14,9 +14,9 @@
 
 /* ---- claims ---- */
 
-/* Gives a data directory the lineage that it has as a volume (core/control/storage/directory_volumes.h). */
+/* Gives a data directory the lineage that it has as a volume (core/control/storage/directory_volumes.h), creating
+ * the directory if needed. Existing data is adopted, or retained under another name if the order has `empty` set. */
 
-/* Creates the directory if it is missing. What is there is adopted, or kept aside if the order says `empty`. */
 static bool pool_claim_directory(struct pool_set *s)
 {
     struct backup_job *job = s->job;
@@ -24,7 +24,7 @@ static bool pool_claim_directory(struct pool_set *s)
     const char *place = pool_set_place(s, id, /* suffix= */ NULL);
     struct lineage_found found;
 
-    pool_layout_unlink(place); /* it leads to a former volume, whose data stay in the pool */
+    pool_layout_unlink(place); /* a link to a previous volume, whose data stays in the pool */
     buf_reset(&job->why);
     if (s->order->empty ? lineage_begin(place, &(struct lineage_want){.instance = *id, .data = *id},
                                         &found, &job->why) != 0
@@ -43,7 +43,8 @@ static bool grow(struct pool_set *s)
 
 /* ---- on the home ---- */
 
-/* A directory in the link's place is an older copy from before the volume was in the pool. It is kept aside. */
+/* A directory at the link's path is an old copy from before the volume entered the pool. It is retained under
+ * another name. */
 static bool link_volume(struct pool_set *s, const struct ulid *volume)
 {
     struct backup_job *job = s->job;
@@ -109,7 +110,7 @@ static void delete_former(struct pool_set *s, const char *directory)
     }
 }
 
-/* Pruning comes first, since a full pool takes no snapshot. */
+/* Prune first, because a full pool cannot take a snapshot. */
 static bool take_snapshot(struct pool_set *s)
 {
     const struct pool_order *order = s->order;
@@ -175,7 +176,7 @@ static bool remove_volume(struct pool_set *s)
     const char *target = pool_layout_target(place, &s->job->mem);
     bool ok = backup_job_remove(s->job, pool_set_place(s, &s->order->volume, POOL_FORMER));
 
-    /* The place of a data directory may be that of a successor by now. */
+    /* A data directory's path may link to a successor volume by now. */
     if (target && strcmp(basename(target), ulid_text(&s->order->volume).s) == 0)
         pool_layout_unlink(place);
     for (size_t i = 0; i < sets.count; i++) {
@@ -191,6 +192,7 @@ static bool remove_volume(struct pool_set *s)
 
 /* ---- all tasks ---- */
 
+/* What a task does if the pool does not exist. */
 enum without_pool { FAILS, CREATES, SUCCEEDS, RUNS };
 
 static const struct {

@@ -15,7 +15,7 @@
 #define KIND_BTRFS "btrfs"
 #define KIND_PLAIN "plain"
 
-/* Byte by byte, because another program reads what follows. A longer line is cut. Empty at the end of the input. */
+/* Reads byte by byte, because another program reads the rest of the stream. A long line is truncated. Empty at EOF. */
 static void read_line(char line[LINE_BYTES])
 {
     size_t len = 0;
@@ -27,7 +27,7 @@ static void read_line(char line[LINE_BYTES])
 
 /* ---- the sender ---- */
 
-/* Zero: there is none. `line` gets what follows the list. */
+/* Returns the newest common snapshot, or zero. `line` receives the line after the list. */
 static struct ulid read_parent(struct pool_set *s, char line[LINE_BYTES])
 {
     struct ulid best = {0}, id;
@@ -146,7 +146,7 @@ static bool fetch(struct pool_set *s)
     const char *why = arena_str(&job->mem, buf_bytes(&job->why));
 
     (void)pool_transfer_discard(s);
-    if (s->result.warning.len) /* it explains a lack of space */
+    if (s->result.warning.len) /* the warning explains a lack of space */
         return backup_job_fail(job, BYTES_FMT "; %s", BYTES_ARG(s->result.warning), why);
     return backup_job_fail(job, "%s", why);
 }

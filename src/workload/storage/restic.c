@@ -12,11 +12,12 @@
 
 #define ENV_MAX      12
 #define LOCK_TRIES   10u
-#define LOCK_WAIT_US 2000000u /* at most, and so much more with each try */
+#define LOCK_WAIT_US 2000000u /* the random delay is at most this times the attempt's number */
 
 /* ---- how restic is called ---- */
 
-/* By this process's id, because ssh closes the descriptors that it inherits. NULL: the reason is set. */
+/* The path uses this process's pid, because ssh closes the descriptors that it inherits. Returns NULL after setting
+ * the job's error. */
 static const char *memory_file(struct backup_job *job, struct bytes content)
 {
     int fd = subprocess_file(content);
@@ -111,7 +112,7 @@ static const char *line_with(const char *text, const char *start, struct arena *
               : NULL;
 }
 
-/* restic ends with advice or a stack trace. The cause is in the line of ssh, or in the fatal one. */
+/* restic's output ends with advice or a stack trace. The cause is in ssh's line, or in the "Fatal:" line. */
 static bool fail(struct restic *r, const struct subprocess *p)
 {
     struct arena *mem = &r->job->mem;

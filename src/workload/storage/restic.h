@@ -13,7 +13,7 @@
 #define RESTIC_SLOT_PREFIX  "slot-"
 #define RESTIC_SECRETS      "secrets"
 #define RESTIC_SECRETS_FILE "secrets.json"
-#define RESTIC_QUICK_US     (90 * KITH_SEC) /* for what reads only metadata */
+#define RESTIC_QUICK_US     (90 * KITH_SEC) /* timeout for commands that transfer little data */
 
 struct restic {
     struct backup_job *job;
@@ -25,13 +25,14 @@ struct restic {
 
 bool restic_open(struct restic *ret, struct backup_job *job);
 
-/* `call->argv` has restic's arguments, without its name. It waits a while for a locked repository. */
+/* `call->argv` has restic's arguments, without the program's name. Retries with backoff while the repository is
+ * locked. */
 bool restic_run(struct restic *r, struct subprocess *call);
 
 struct restic_snapshot {
     const char *id, *host;
     int64_t time_ms;
-    const struct backup_part *parts; /* by its tags, without `directory` */
+    const struct backup_part *parts; /* from its tags; `directory` is not set */
     uint32_t parts_n;
 };
 
@@ -43,7 +44,7 @@ struct restic_snapshots {
 
 bool restic_list(struct restic *r, struct restic_snapshots *ret);
 
-/* The newest of this host name that is not later than `until_ms`, unless that is 0. NULL: none. */
+/* Returns the newest snapshot with this host name, or NULL. A nonzero `until_ms` excludes later ones. */
 const struct restic_snapshot *restic_newest(const struct restic_snapshots *all, const char *host,
                                             int64_t until_ms);
 /* NULL: it has no such part. */

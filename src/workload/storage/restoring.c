@@ -34,18 +34,19 @@ static bool is_of_data(const struct restic_snapshot *s)
     return bytes_starts(bytes_str(s->host), bytes_str(RESTIC_SLOT_PREFIX));
 }
 
-/* ---- where the data are exchanged ---- */
+/* ---- paths ---- */
 
-/* Directories are renamed, so these are on the file system of the data. In the pool that means their subvolume. */
+/* Directories are swapped by rename, so `download` and `previous` are on the data's file system. In the pool that
+ * means the same subvolume. */
 struct site {
     const char *download;
-    const char *aside; /* of the former data; it exists once the download is complete */
+    const char *aside; /* receives the replaced data; exists once the download is complete */
     const char *live;  /* the subvolume; NULL: the data are not in the pool */
-    const char
-        *kept; /* where the former data go from there, so that the standbys do not keep them */
+    /* In the pool: final path of the replaced data, outside the subvolume so that standby copies omit it. */
+    const char *kept;
 };
 
-/* NULL: it is not in the pool. */
+/* Returns NULL if the part is not in the pool. */
 static const char *subvolume_of(struct backup_job *job, const struct backup_part *part)
 {
     const char *place =
@@ -201,7 +202,7 @@ static bool download(struct restic *r, const struct restic_snapshot *s, const st
     return made == 0 && backup_job_sync(job, target);
 }
 
-/* The local copy is of data that are about to go, and the snapshot may need its space. */
+/* Removes the local copy, whose data is about to be replaced, because the snapshot may need the space. */
 bool restoring_fetch(struct backup_job *job)
 {
     struct site site;
@@ -254,14 +255,14 @@ static bool put_back(struct backup_job *job, const struct site *site, uint32_t p
            ((exists(fetched) || rename(live, fetched) == 0) && rename(aside, live) == 0);
 }
 
-/* Returns where the former data are. The copy shares its blocks with them. */
+/* Moves the replaced data out of the subvolume, by a reflink copy on btrfs. Returns the data's final path. */
 static const char *take_out(struct backup_job *job, const struct site *site)
 {
     const char *draft = arena_printf(&job->mem, "%s" POOL_INCOMING, site->kept);
     struct subprocess cp = {
         .argv = (const char *[]){"cp", "-aT", "--reflink=always", site->aside, draft, NULL}};
 
-    /* Only a plain pool can rename it. */
+    /* The rename only works in a plain pool. */
     if (!exists(site->kept) && file_make_directory(draft, 0700) == 0 && rmdir(draft) == 0)
         (void)rename(site->aside, site->kept);
     if (!exists(site->kept) &&

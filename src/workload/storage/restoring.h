@@ -5,7 +5,7 @@
 
 /* The snapshot has to have exactly the service's parts, so that no restore is partial. */
 bool restoring_fetch(struct backup_job *job);
-/* After a failure the former data are back in their places. */
+/* On failure, tries to move the previous data back. */
 bool restoring_replace(struct backup_job *job);
 
 /* Appends a snapshot_list. */

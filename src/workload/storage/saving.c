@@ -16,12 +16,12 @@
 #include <unistd.h>
 
 #define BEFORE_OUTPUT_MAX ((size_t)1 << 20)
-#define SLOW_PASS_US      (2 * KITH_SEC) /* then much may have changed again, and one more follows */
+#define SLOW_PASS_US      (2 * KITH_SEC) /* after a slower pass much may have changed, so run another */
 #define SHORT_ID          8
 
 /* ---- prepare ---- */
 
-/* restic would create the directories above the repository, also on the disk below a mount point that is gone. */
+/* restic would create missing parent directories, even on the underlying disk of an unmounted file system. */
 static bool has_parent(struct restic *r)
 {
     const char *parent = arena_printf(

@@ -1,11 +1,11 @@
 #ifndef KITH_BACKUP_SAVING_H
 #define KITH_BACKUP_SAVING_H
-/* The tasks of a backup, in their order. proto/backup.toml describes them. */
+/* The tasks of a backup, in the order in which they run. proto/backup.toml describes them. */
 #include "workload/storage/backup_job.h"
 
 /*
- * A repository is created only if no backup is known to be in it: an unmounted disk must not get a new one. And a
- * backup follows only one of the same data: a service that has started empty must not push good backups out.
+ * Creates a repository only if no earlier backup is known, so that an unmounted disk does not get a new one. Refuses if
+ * the last backup is of different data, so that a service that started empty cannot make good backups expire.
  */
 bool saving_prepare(struct backup_job *job);
 bool saving_capture(struct backup_job *job);

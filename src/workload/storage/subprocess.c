@@ -63,7 +63,7 @@ static int start_subprocess(pid_t *ret, const struct subprocess *p, int pipes[ST
     return spawn_start(ret, &plan);
 }
 
-/* False: there is nothing to read now. */
+/* Returns false if there is nothing to read now. */
 static bool read_some(struct pollfd *from, struct buf *into)
 {
     char chunk[64 << 10];
@@ -84,7 +84,7 @@ static void keep_end(struct buf *errors)
     errors->len = ERRORS_KEPT;
 }
 
-/* `ready` is the side that has held up the relay. If nothing can be moved although it is ready, the other side is. */
+/* `ready` is the side that last blocked the relay. If splice() still would block, poll the other side instead. */
 static void relay_some(const struct subprocess *p, struct relay *relay, struct pollfd *ready)
 {
     ssize_t moved = splice(STDIN_FILENO, NULL, relay->pipe[1], NULL,
@@ -104,7 +104,7 @@ static void relay_some(const struct subprocess *p, struct relay *relay, struct p
     }
 }
 
-/* What it has left running may keep the pipes open, so its exit decides. */
+/* Waits for the program's exit, not for EOF, because its descendants may keep the pipes open. */
 static int follow(const struct subprocess *p, pid_t pid, struct pollfd fds[POLLED],
                   struct buf texts[STREAMS], struct relay *relay)
 {

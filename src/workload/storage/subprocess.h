@@ -1,6 +1,6 @@
 #ifndef KITH_BACKUP_SUBPROCESS_H
 #define KITH_BACKUP_SUBPROCESS_H
-/* Runs a program to its end and keeps its output. It dies with its caller. */
+/* Runs a program to completion and captures its output. The program is killed if its caller exits. */
 #include "lib/base/arena.h"
 #include "lib/os/spawn.h"
 
@@ -20,23 +20,24 @@ struct subprocess {
     const char *writable; /* if set, the only directory that it can write to (write_limit.h) */
     kith_time timeout_us; /* 0: none */
     size_t output_max;    /* 0: 64 MiB */
-    /* If set, the caller's standard input is relayed to it, and this is called after every SUBPROCESS_PACE_BYTES.
-     * It gets no more input until the call returns. */
+    /* If set, the caller's standard input is relayed to the program, and this is called after every
+     * SUBPROCESS_PACE_BYTES. The program gets no more input until the call returns. */
     void (*pace)(void *arg);
     void *arg;
-    /* Filled in: */
-    int status;          /* as returned */
+    /* Results: */
+    int status;          /* the return value of subprocess_run() */
     struct bytes output; /* its standard output */
     const char *errors;  /* the end of its standard error */
 };
 
-/* Returns its exit status, 128 and the signal that ended it, or one of the above. The output is in mem. */
+/* Returns the exit status, 128 plus the number of a fatal signal, or a SUBPROCESS_* code. The output is allocated in
+ * `mem`. */
 int subprocess_run(struct subprocess *p, struct arena *mem);
 
-/* Why it has failed: its last line, or else its status. In mem. */
+/* Describes a failure, by the last line of standard error or else by the status. Allocated in `mem`. */
 const char *subprocess_reason(const struct subprocess *p, struct arena *mem);
 
-/* A close-on-exec file in memory with mode 0600, positioned at its start. -1 with errno. */
+/* Returns a close-on-exec memfd with this content and mode 0600, positioned at its start, or -1 with errno. */
 int subprocess_file(struct bytes content);
 
 #endif

@@ -45,7 +45,8 @@ static void release(int fd)
         close(fd);
 }
 
-/* Closes both descriptors. A directory comes after its entries, so one that is removed meanwhile is noticed. */
+/* Closes both descriptors. A directory is visited after its entries, so that its ctime reveals an entry removed
+ * meanwhile. */
 static bool walk(struct walk *w, int dir, int old, unsigned depth)
 {
     DIR *entries = dir >= 0 && depth < DEPTH_MAX ? fdopendir(dir) : NULL;

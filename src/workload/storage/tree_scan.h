@@ -1,6 +1,6 @@
 #ifndef KITH_BACKUP_TREE_SCAN_H
 #define KITH_BACKUP_TREE_SCAN_H
-/* Finds out what has changed in a directory tree. No symbolic link is followed. What cannot be read has changed. */
+/* Detects changes in a directory tree. No symbolic link is followed. An unreadable entry counts as changed. */
 #include "workload/storage/backup_job.h"
 
 /* Whether a top-level name matches one of these patterns of fnmatch(3). The list ends with NULL, or is NULL. */

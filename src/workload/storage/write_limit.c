@@ -48,7 +48,8 @@ static bool limit_by_mounts(const char *directory)
     if (view < 0)
         return false;
     if (move_mount(view, "", dir, "", MOVE_MOUNT_F_EMPTY_PATH | MOVE_MOUNT_T_EMPTY_PATH) != 0)
-        return errno == ENOSYS || errno == EINVAL || errno == EPERM; /* it is no view */
+        /* beneath_view() fell back to the plain directory. */
+        return errno == ENOSYS || errno == EINVAL || errno == EPERM;
     return mount_setattr(AT_FDCWD, "/", AT_RECURSIVE, &read_only, sizeof(read_only)) == 0 &&
            mount_setattr(view, "", AT_EMPTY_PATH | AT_RECURSIVE,
                          &(struct mount_attr){.attr_clr = MOUNT_ATTR_RDONLY},

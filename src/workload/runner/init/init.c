@@ -23,23 +23,23 @@
 #include <unistd.h>
 
 #define CALLS_MAX 64
-#define LEFT_MS   1000 /* for what a program that ended by itself leaves behind */
+#define LEFT_MS   1000 /* time for leftover processes after an unrequested exit */
 #define NO_TIME   INT64_MAX
 
-struct call { /* a program that was asked for */
-    int fd;   /* the connection; -1: a free place */
+struct call { /* a command that runs next to the service */
+    int fd;   /* the connection; -1: free slot */
     pid_t pid;
 };
 
 struct init {
     int signals, listener, owner; /* owner: kith-run's connection */
-    char told;                    /* by it: INIT_CALL_GO, or that it is gone; 0: nothing yet */
+    char told;                    /* INIT_CALL_GO, INIT_CALL_ENDED if kith-run is gone, or 0 */
     long grace_ms;
     pid_t first;
-    int status; /* of it, once it has ended */
+    int status; /* wait status of `first`, once it has exited */
     bool ended;
-    int asked;                 /* the signal that it was asked to end with */
-    int64_t rest_ms, until_ms; /* when the rest is told; when this ends */
+    int asked;                 /* 0: no stop was requested */
+    int64_t rest_ms, until_ms; /* when to signal the other processes, and when to exit */
     struct call calls[CALLS_MAX];
 };
 
@@ -52,7 +52,7 @@ static int64_t now_ms(void)
 
 /* ---- programs ---- */
 
-/* The service's. kith-run is told how that went. -1: it does not run. */
+/* Starts the service's program, and reports the result to kith-run. Returns -1 on failure. */
 static pid_t start(char **argv, int owner)
 {
     char text[512];
@@ -86,7 +86,8 @@ static bool is_called(const struct init *n, pid_t pid)
     return false;
 }
 
-/* To all but this process, those of calls, and those of the first program's group, which has heard it. */
+/* Signals all processes except this one, those of calls, and the first process's group, which already got the
+ * signal. */
 static void tell_rest(struct init *n, int number)
 {
     DIR *d = opendir("/proc");
@@ -117,7 +118,8 @@ static void on_signal(struct init *n, int number)
     n->rest_ms = now_ms() + n->grace_ms / 2;
 }
 
-/* Its service has ended; what is left gets the rest of the grace, which kith-run ends, or a moment. */
+/* After a stop request, the remaining processes get the rest of the grace period, which kith-run enforces. Otherwise
+ * they get ORPHAN_GRACE_MS. */
 static void on_first_end(struct init *n, int status)
 {
     n->ended = true;
@@ -178,9 +180,9 @@ static void read_call(struct call *c)
         end_call(c);
 }
 
-/* ---- */
+/* ---- main loop ---- */
 
-/* False: nobody is left. */
+/* Returns false if no child is left. */
 static bool reap(struct init *n)
 {
     for (;;) {
@@ -208,7 +210,7 @@ static int wait_ms(struct init *n)
     return at > now ? (int)(at - now) + 1 : 0;
 }
 
-/* All that has come: variables are told before the first call is made, which is to have them. */
+/* Reads all pending packets, because the variables must be set before the first call runs. */
 static void read_owner(struct init *n)
 {
     static char packet[INIT_CALL_MAX + 1];
@@ -230,7 +232,6 @@ static void read_owner(struct init *n)
         n->told = INIT_CALL_ENDED;
 }
 
-/* Waits for what comes next, and does it. */
 static void turn(struct init *n)
 {
     struct pollfd fds[CALLS_MAX + 3] = {
@@ -256,7 +257,7 @@ static void turn(struct init *n)
         accept_call(n);
 }
 
-/* Until the service's program is to start; what is to run before it is a call. */
+/* Serves calls, such as the before_start hook, until kith-run starts the service or disconnects. */
 static void await_owner(struct init *n)
 {
     while (n->told == 0) {
@@ -265,7 +266,8 @@ static void await_owner(struct init *n)
     }
 }
 
-/* Serves calls for as long as the program runs. It has no exit signal, so the program's wait() does not see it. */
+/* Forks a child that serves calls while the program runs. The child has no exit signal, so the program's wait() does
+ * not see it. */
 static int leave_agent(struct init *n)
 {
     long pid = syscall(SYS_clone, 0, NULL, NULL, NULL, NULL);
@@ -309,7 +311,7 @@ int init_run(char **argv, bool direct, long grace_ms)
     if (n.owner < 0)
         return 1;
     await_owner(&n);
-    /* By now runc has ended, and kith-run is the parent that this must not outlive. */
+    /* By now runc has exited, so the parent-death signal refers to kith-run. */
     if (n.told != INIT_CALL_GO)
         return 1;
     prctl(PR_SET_PDEATHSIG, SIGKILL);

@@ -63,12 +63,12 @@ pid_t call_parent(pid_t pid)
     ssize_t got = fd >= 0 ? read(fd, text, sizeof text - 1) : 0;
     if (fd >= 0)
         close(fd);
-    const char *name_end =
-        got > 0 ? strrchr(text, ')') : NULL; /* the name may have anything in it */
+    /* The name may contain any character. */
+    const char *name_end = got > 0 ? strrchr(text, ')') : NULL;
     return name_end != NULL && sscanf(name_end + 1, " %*c %d", &parent) == 1 ? parent : 0;
 }
 
-/* Whoever they leave behind becomes a child in turn. */
+/* Their orphans are reparented to this process, and killed in the next round. */
 static void kill_children(void)
 {
     DIR *d = opendir("/proc");
@@ -95,7 +95,7 @@ static _Noreturn void become(char **argv, const int fds[3], int failure)
     _exit(127);
 }
 
-/* Until the program has ended, or this is told to end; then until nobody is left. */
+/* Waits for the program's exit or SIGTERM, then kills descendants until none is left. */
 static void supervise(pid_t program, int fd)
 {
     static const struct timespec look = {.tv_nsec = 10 * 1000 * 1000};
@@ -135,7 +135,7 @@ static _Noreturn void run(char **argv, const int fds[3], int fd)
     close(failure[1]);
     for (int i = 0; i < 3; i++)
         close(fds[i]);
-    for (int i = 0; i < 3; i++) /* a pipe ends with the program */
+    for (int i = 0; i < 3; i++) /* so that pipes reach EOF when the program exits */
         close(i);
     ssize_t got = read(failure[0], text, sizeof text);
     call_tell(fd, got > 0 ? text : (char[]){INIT_CALL_UP}, got > 0 ? (size_t)got : 1);

@@ -9,17 +9,18 @@
 #include <stddef.h>
 #include <sys/types.h>
 
-/* The caller's signals are blocked. Runs "PROGRAM\0ARGUMENT\0..." with these descriptors, and says over `fd` how it
- * started and ended. SIGTERM to what is returned ends all of it. -1: there is no such process. */
+/* Runs "PROGRAM\0ARGUMENT\0..." with these standard streams, and reports its start and exit on `fd`. The caller must
+ * have all signals blocked. Returns the intermediate process, or -1. SIGTERM to that process kills the command and
+ * its descendants. */
 pid_t call_start(char *words, size_t len, const int fds[3], int fd);
 
-/* In a child: all signals as a program wants them. */
+/* Restores all signal dispositions and unblocks them, before an exec. */
 void call_free_signals(void);
 
-/* Over `fd`, as workload/runtime/init_call.h has it. */
+/* These send packets of workload/runtime/init_call.h. */
 void call_tell(int fd, const void *packet, size_t len);
 void call_tell_end(int fd, int status);
-/* Why the program did not start; `failure` is a pipe or a connection. */
+/* Reports errno as the reason why the program did not start. `failure` is a pipe or a connection. */
 void call_tell_failure(int failure, const char *program);
 
 /* The parent of a process, or 0. */
