@@ -23,31 +23,32 @@ extern "C" {
 
 struct kith_cache;
 
-struct kith_cache_options { /* what is 0 or NULL has its default */
-    uint32_t entries;       /* in this process at most: 65536 */
-    size_t bytes;           /* of keys and values there: 64 MiB */
-    int timeout_ms;         /* of an answer, after which redis counts as gone: 500 */
-    const char *password;   /* redis's requirepass; none */
-    const char
-        *warm; /* a key there, where processes leave which keys are hot; "" for none: "kith:warm" */
+struct kith_cache_options { /* Fields that are 0 or NULL get their defaults. */
+    uint32_t entries;       /* Limit of local entries. Default: 65536. */
+    size_t bytes;           /* Limit of local keys and values. Default: 64 MiB. */
+    int timeout_ms; /* Redis counts as down after this long without a response. Default: 500. */
+    const char *password; /* Redis's requirepass. Default: none. */
+    /* The Redis key under which processes share their list of hot keys; "" disables that. Default: "kith:warm". */
+    const char *warm;
 };
 
-/* SERVICE is looked up by `k`, which has to stay open. What was hot when others closed, or a minute ago, is fetched at
- * once. NULL: no memory. */
+/* Looks up `service` through `k`, which must stay open. Prefetches the hot keys, which processes record once a
+ * minute and when they close. Returns NULL if out of memory. */
 struct kith_cache *kith_cache_open(struct kith_reader *k, const char *service,
                                    const struct kith_cache_options *options);
-void kith_cache_close(struct kith_cache *c); /* no other thread may be in a call */
+void kith_cache_close(struct kith_cache *c); /* No other thread may be using the handle. */
 
-/* The value's length, of which up to `size` bytes are copied; -1: there is none. */
+/* Copies up to `size` bytes of the value. Returns its full length, or -1 on a miss. */
 long kith_cache_get(struct kith_cache *c, const void *key, size_t key_len, void *out, size_t size);
-/* Both return 0 once redis has done it, or -1: it cannot be reached, or refuses. ttl_ms 0: until it makes room. */
+/* Both return 0 once Redis has confirmed, or -1 if it is unreachable or refuses. With a ttl_ms of 0, the value stays
+ * until Redis evicts it. */
 int kith_cache_set(struct kith_cache *c, const void *key, size_t key_len, const void *value,
                    size_t value_len, int64_t ttl_ms);
 int kith_cache_remove(struct kith_cache *c, const void *key, size_t key_len);
 
-struct kith_cache_figures {       /* since it was opened */
-    uint64_t here, there, absent; /* answers to kith_cache_get() */
-    uint32_t entries;             /* now, in this process */
+struct kith_cache_figures {       /* Statistics since the cache was opened. */
+    uint64_t here, there, absent; /* kith_cache_get(): local hits, Redis hits, misses. */
+    uint32_t entries;             /* Current number of local entries. */
     int connected;
 };
 

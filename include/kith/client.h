@@ -19,39 +19,39 @@ extern "C" {
 struct kith_client;
 
 struct kith_client_options {
-    /* PATH or ipc://PATH of a daemon's socket, where file permissions decide; or HOST[:PORT] or
-     * tcp://HOST:PORT of any peer, with a key. NULL: $KITH_ADDR, or else KITH_DEFAULT_ADDRESS. */
+    /* PATH or ipc://PATH of a daemon's socket, where file permissions control access; or HOST[:PORT] or
+     * tcp://HOST:PORT of any host, with a key. NULL selects $KITH_ADDR, or else KITH_DEFAULT_ADDRESS. */
     const char *address;
-    const char *key; /* text of a key file, as `kith cluster init` writes it; NULL: none */
+    const char *key; /* Contents of a key file from `kith cluster init`, or NULL. */
     int insecure;    /* the cluster runs without keys */
-    int wait;        /* a peer that is not there yet is waited for, until the timeout */
-    int any_version; /* also one whose protocol does not fit answers, and is refused then */
-    int timeout_ms;  /* for opening: connection and admission; 0: 5000 */
-    /* Of `kith token create`: all is asked in its name, and no key is needed. NULL: none. */
+    int wait;        /* Wait for a daemon that is not listening yet, until the timeout. */
+    int any_version; /* Offer all protocol versions, so that an incompatible daemon responds too. */
+    int timeout_ms;  /* For connecting and admission. Default: 5000. */
+    /* An API token from `kith token create`, or NULL. It authenticates all requests, so no key is needed. */
     const char *token;
 };
 
 enum kith_client_result {
     KITH_CLIENT_OK = 0,
     KITH_CLIENT_BAD_ADDRESS, /* not an address */
-    KITH_CLIENT_BAD_KEY,     /* a key is needed, or the text is no key file */
+    KITH_CLIENT_BAD_KEY,     /* A key is required, or `key` is not a key file. */
     KITH_CLIENT_UNREACHABLE, /* nothing listens there, or the connection broke */
-    KITH_CLIENT_REFUSED,     /* somebody is there, and does not let this key in */
-    KITH_CLIENT_TIMEOUT,     /* no answer in time; a change may or may not have happened */
-    KITH_CLIENT_GARBLED      /* the answer is none of ours */
+    KITH_CLIENT_REFUSED,     /* The daemon rejects this key. */
+    KITH_CLIENT_TIMEOUT,     /* No response in time; a change may or may not have happened. */
+    KITH_CLIENT_GARBLED      /* The response is malformed. */
 };
 
-/* Never NULL: also a handle that could not be opened says why, and is to be closed. */
+/* Never returns NULL. After a failure, the handle provides kith_client_why() and must still be closed. */
 struct kith_client *kith_client_open(const struct kith_client_options *options,
                                      enum kith_client_result *ret);
 void kith_client_close(struct kith_client *client);
 
-/* What the last call that did not end in KITH_CLIENT_OK failed at and what to do; for people. */
+/* Returns a message for users with the cause and remedy of the last failed call. */
 const char *kith_client_why(const struct kith_client *client);
 
 struct kith_answer {
-    uint16_t kind;       /* 100 is `failed`: understood, and not done */
-    const void *payload; /* borrowed until the next call */
+    uint16_t kind;       /* 100 is `failed`: the request was understood, but not carried out. */
+    const void *payload; /* Valid until the next call. */
     size_t payload_len;
 };
 
@@ -60,13 +60,14 @@ enum kith_client_result kith_client_request(struct kith_client *client, uint16_t
                                             struct kith_answer *ret);
 
 /*
- * What is not one answer to one question: a frame goes out and is not waited for, and frames come as they come.
- * `subscribe` is such a request; its messages arrive as `delivery`, between answers to renewals, which are to be told
- * apart by their kind. Do not mix with kith_client_request(): that throws away what is no answer to its question.
+ * Streaming: sends a frame without waiting for a response. For example, the messages of a `subscribe` arrive as
+ * `delivery` frames, interleaved with the responses to renewals; distinguish them by kind. Do not mix this with
+ * kith_client_request(), which discards all frames except its own response.
  */
 enum kith_client_result kith_client_send(struct kith_client *client, uint16_t kind,
                                          const void *payload, size_t payload_len);
-/* The next frame. KITH_CLIENT_TIMEOUT: none came; then the connection is fine, and there is no `why`. */
+/* Receives the next frame. KITH_CLIENT_TIMEOUT only means that none arrived: the connection stays usable, and
+ * kith_client_why() is not set. */
 enum kith_client_result kith_client_next(struct kith_client *client, int timeout_ms,
                                          struct kith_answer *ret);
 

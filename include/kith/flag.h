@@ -19,9 +19,9 @@ extern "C" {
 #endif
 #pragma GCC visibility push(default)
 
-struct kith_flag_context { /* NULL in its place, or in a field: not known */
-    const char *user;      /* whatever stays the same for a user: an account, a session, a tenant */
-    const char *service;   /* that asks */
+struct kith_flag_context { /* The context or any field may be NULL if unknown. */
+    const char *user;      /* Any stable id of the user: an account, a session, a tenant. */
+    const char *service;   /* The calling service. */
 };
 
 /* The value for this user. `otherwise` is returned when there is no such flag, it is of another type, or the file
@@ -44,23 +44,25 @@ enum kith_flag_type {
 };
 
 enum kith_flag_reason {
-    KITH_FLAG_STATIC,  /* the flag has one value for everybody */
-    KITH_FLAG_DEFAULT, /* no rule holds, and the user is in no trial */
-    KITH_FLAG_RULE,    /* `number` says which, from 1 */
-    KITH_FLAG_TRIAL /* `number` is 1 for a roll-out's new value, else 0; or that of an experiment's value, from 0 */
+    KITH_FLAG_STATIC,  /* The flag has the same value for all users. */
+    KITH_FLAG_DEFAULT, /* No rule matches, and the user is in no rollout or experiment. */
+    KITH_FLAG_RULE,    /* `number` is the matching rule, from 1. */
+    /* In a rollout, `number` is 1 for the new value and 0 for the old. In an experiment, it is the index of the
+     * value, from 0. */
+    KITH_FLAG_TRIAL
 };
 
 struct kith_flag {
     enum kith_flag_type type;
     enum kith_flag_reason reason;
     uint32_t number;
-    int64_t integer; /* of a bool or an int */
-    double real;     /* of an int or a float */
-    size_t text_len; /* of all of the text, also when less was copied */
+    int64_t integer; /* The value of a bool or an int. */
+    double real;     /* The value of an int or a float. */
+    size_t text_len; /* The full length, even if the text was truncated. */
 };
 
-/* A flag of any type. Into `text` goes the string, or the JSON of any other value, with a zero; `size` may be 0.
- * Returns 0, KITH_UNKNOWN when there is no such flag, or another kith_error. */
+/* Evaluates a flag of any type. Writes the string, or the JSON of any other value, to `text`, NUL-terminated; `size`
+ * may be 0. Returns 0, KITH_UNKNOWN if there is no such flag, or another kith_error. */
 int kith_flag(struct kith_reader *k, const char *name, const struct kith_flag_context *who,
               struct kith_flag *ret, char *text, size_t size);
 

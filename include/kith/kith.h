@@ -26,32 +26,33 @@ extern "C" {
 #endif
 #pragma GCC visibility push(default)
 
-#define KITH_LOOKUP_FOLDER "/var/lib/kith/lookup" /* of a kithd without --data and --lookup */
+/* kithd's default, without --data and --lookup. */
+#define KITH_LOOKUP_FOLDER "/var/lib/kith/lookup"
 
-/* What calls return below 0. */
+/* Negative return values. */
 enum kith_error {
     KITH_UNKNOWN = -1,       /* there is no such service */
     KITH_NO_FILE = -2,       /* no daemon has ever run here, or it uses another directory */
     KITH_NOT_ALLOWED = -3,   /* this user may not read the file */
-    KITH_FOREIGN = -4,       /* the file is something else */
-    KITH_OTHER_VERSION = -5, /* the file is of a daemon that this library does not understand */
+    KITH_FOREIGN = -4,       /* The file is not a lookup file. */
+    KITH_OTHER_VERSION = -5, /* This library does not support the file's version. */
     KITH_TORN = -6,          /* the file is damaged: a power loss interrupted a write */
-    KITH_SYSTEM = -7,        /* the system refused: errno */
+    KITH_SYSTEM = -7,        /* A system call failed: see errno. */
     KITH_TIMED_OUT = -8,     /* kith_watch() only */
     KITH_END = -9,           /* kith_next() only */
-    KITH_SPENT = -10         /* kith_retry() only */
+    KITH_SPENT = -10         /* kith_retry() only: no retries are left. */
 };
 
-const char *kith_error_text(int error); /* for people: what it is, and what to do */
+const char *kith_error_text(int error); /* Cause and remedy, for users. */
 
 struct kith_reader;
 
 /* If `folder` is NULL, uses $KITH_LOOKUP, or else KITH_LOOKUP_FOLDER. Returns NULL only when out of memory. The handle
  * is valid even if the file does not exist yet: each call checks again. */
 struct kith_reader *kith_open(const char *folder);
-void kith_close(struct kith_reader *k); /* no other thread may be in a call */
+void kith_close(struct kith_reader *k); /* No other thread may be using the handle. */
 
-/* 0, or why nothing can be looked up now: KITH_NO_FILE to KITH_SYSTEM. */
+/* Returns 0 if lookups work now, or else an error from KITH_NO_FILE to KITH_SYSTEM. */
 int kith_problem(struct kith_reader *k);
 
 #define KITH_ADDR_SIZE 136
@@ -61,25 +62,28 @@ int kith_problem(struct kith_reader *k);
 /* A port of a healthy instance. An instance without ports is listed once, with port 0. */
 struct kith_endpoint {
     uint8_t instance[16], node[16]; /* ULIDs */
-    uint32_t weight;                /* its share beside the others: 100 is the usual one */
-    uint32_t distance_us;           /* round trip from this host; KITH_FAR: not known */
+    uint32_t weight;                /* Relative to the other endpoints; normally 100. */
+    uint32_t distance_us;           /* Round-trip time from this host; KITH_FAR if unknown. */
     uint16_t port;
-    char addr[KITH_ADDR_SIZE];      /* mostly an IP address */
-    char port_name[KITH_NAME_SIZE]; /* as in the service's file, "http" */
+    char addr[KITH_ADDR_SIZE];      /* Usually an IP address. */
+    char port_name[KITH_NAME_SIZE]; /* From the service file, such as "http". */
     char node_name[KITH_NAME_SIZE];
 };
 
-struct kith_filter {         /* what is 0 or NULL does not matter */
+struct kith_filter {         /* Fields that are 0 or NULL do not filter. */
     const char *space;       /* namespace; NULL: "default" */
     const char *port;        /* only ports of this name */
     const char *const *tags; /* only instances that have all of these */
     size_t tags_n;
-    uint32_t within_us; /* only as near as this */
+    uint32_t within_us; /* Maximum distance_us. */
 };
 
-/* The healthy endpoints of a service, nearest first. Fills up to `max`, and returns how many there are, perhaps more;
- * or a negative kith_error. All are of one moment. `filter` and `age_us` may be NULL; *age_us is the
- * time since the daemon last confirmed the result, in microseconds: under half a second while it is healthy. */
+/*
+ * Looks up the healthy endpoints of a service, nearest first, as a consistent snapshot. Fills in up to `max`, and
+ * returns their total number, which may be larger; or a negative kith_error. `filter` and `age_us` may be NULL.
+ * *age_us is the time since the daemon last confirmed the result, in microseconds: under half a second while the
+ * daemon is healthy.
+ */
 int kith_lookup(struct kith_reader *k, const char *service, const struct kith_filter *filter,
                 struct kith_endpoint *out, size_t max, int64_t *age_us);
 
@@ -99,34 +103,37 @@ int kith_lookup(struct kith_reader *k, const char *service, const struct kith_fi
  *         kith_done(k, &call, KITH_GOOD);
  */
 struct kith_call { /* zeroed before kith_pick() */
-    /* Set before, or NULL. The same key gets the same endpoint while that is healthy, as for caches and sessions. */
+    /* Optional affinity key, set by the caller. The same key gets the same endpoint while that is healthy, which
+     * suits caches and sessions. */
     const char *key;
     struct kith_endpoint endpoint;
-    uint32_t wait_us; /* to be waited before it is sent again */
-    /* of the library */
+    uint32_t wait_us; /* Backoff to wait before sending the retry. */
+    /* Private to the library. */
     uint32_t tries;
     uint64_t tried[3];
     int64_t began_us;
 };
 
 enum kith_outcome {
-    KITH_GOOD,   /* it was answered */
-    KITH_BAD,    /* no connection, no answer, or one that says that the service is broken */
-    KITH_DROPPED /* the caller gave up, which says nothing of the endpoint */
+    KITH_GOOD,   /* The endpoint responded. */
+    KITH_BAD,    /* No connection, no response, or a server error. */
+    KITH_DROPPED /* The caller gave up; this does not count against the endpoint. */
 };
 
-/* How many endpoints the service has, and one of them in `call`; 0: none that the filter wants is healthy; or a
- * kith_error. What returned more than 0 is ended by kith_done(). */
+/* Picks an endpoint into `call`. Returns the number of endpoints; 0 if no healthy one matches the filter; or a
+ * kith_error. After a positive result, finish the call with kith_done(). */
 int kith_pick(struct kith_reader *k, const char *service, const struct kith_filter *filter,
               struct kith_call *call);
-/* The endpoint failed: another one, for the same request. As kith_pick(); KITH_SPENT: it was sent three times, or too
- * many requests to this service are retries already (a fifth, and 10 a second beside them). Then it is ended. */
+/* Records a failure of the endpoint, and picks another for the same request. Returns as kith_pick(), or KITH_SPENT
+ * after three attempts or when the service's retry budget (20 % of requests plus 10 per second) is used up. The call
+ * is then finished. */
 int kith_retry(struct kith_reader *k, const char *service, const struct kith_filter *filter,
                struct kith_call *call);
 void kith_done(struct kith_reader *k, const struct kith_call *call, enum kith_outcome outcome);
 
-/* All services, in no order. Begin with a zeroed cursor; 0, KITH_END after the last, or another kith_error.
- * What comes or goes meanwhile may be seen or not; one may be seen twice when the file is replaced. */
+/* Iterates over all services, in no particular order. Start with a zeroed cursor. kith_next() returns 0, KITH_END
+ * after the last service, or another kith_error. Services that are added or removed meanwhile may or may not be
+ * returned, and a service may be returned twice if the file is replaced. */
 struct kith_cursor {
     uint64_t generation, at;
 };
@@ -139,10 +146,12 @@ struct kith_service {
 
 int kith_next(struct kith_reader *k, struct kith_cursor *cursor, struct kith_service *ret);
 
-/* Waits until the service's index is another than *index, and sets it: the service changed, appeared or went. Begin
- * with 0 for what is there now. An index never decreases; a service that is not there has 0. 0, or KITH_TIMED_OUT, or
- * another kith_error. timeout_ms < 0: for ever. Costs nothing while it waits, and is woken by changes of this service
- * only. `space` may be NULL. */
+/*
+ * Blocks until the service's index differs from *index, because the service changed, appeared or was removed, and
+ * then updates *index. Pass 0 first to get the current index. An index never decreases, but a missing service has
+ * index 0. Returns 0, KITH_TIMED_OUT or another kith_error. A negative timeout_ms waits forever. Waiting uses no
+ * CPU, and only changes of this service wake the caller. `space` may be NULL.
+ */
 int kith_watch(struct kith_reader *k, const char *space, const char *service, uint64_t *index,
                int timeout_ms);
 

@@ -25,17 +25,17 @@ extern "C" {
 #endif
 #pragma GCC visibility push(default)
 
-struct kith_socket_options { /* what is 0 or NULL does not matter */
-    const struct kith_filter
-        *filter; /* its port, where the service has several; copied but for its texts */
-    /* Is given the socket that is to be connected, before it is: for zmq_setsockopt(), keys and subscriptions. */
+struct kith_socket_options { /* All fields are optional. */
+    /* Selects the port if the service has several. The struct is copied, but its strings are not. */
+    const struct kith_filter *filter;
+    /* Called with the network socket before it connects: for zmq_setsockopt(), keys and subscriptions. */
     void (*prepare)(void *socket, void *arg);
     void *arg;
 };
 
-/* TYPE: ZMQ_REQ, ZMQ_REP, ZMQ_PUSH, ZMQ_PULL, ZMQ_PAIR, ZMQ_DEALER, ZMQ_ROUTER, ZMQ_SUB or another one that connects.
- * NULL and errno: as zmq_socket(); ENOSYS: the program is not linked with libzmq. `k` stays open until the context has
- * ended. */
+/* `type` is ZMQ_REQ, ZMQ_REP, ZMQ_PUSH, ZMQ_PULL, ZMQ_PAIR, ZMQ_DEALER, ZMQ_ROUTER, ZMQ_SUB or another type that can
+ * connect. On failure, returns NULL and sets errno as zmq_socket() does, or to ENOSYS if the program is not linked
+ * with libzmq. `k` must stay open until the context is terminated. */
 void *kith_socket(struct kith_reader *k, void *context, int type, const char *service,
                   const struct kith_socket_options *options);
 

@@ -39,7 +39,7 @@ static const char *meaning_of(long status)
     return status == 429 ? ": too many requests" : "";
 }
 
-/* False: p->trouble says why. */
+/* Returns false with the reason in p->error. */
 static bool take(struct poll *p, const struct adapter_step *step, long status, struct bytes body)
 {
     const char *what = step->of_chain ? "the chain's RPC" : step->path;

@@ -13,15 +13,15 @@ enum health_level { NODE_HEALTHY, NODE_AT_RISK, NODE_BARRED };
 
 #define STAKES_MAX 64
 
-struct stake { /* what a sponsorship of Streamr owes */
+struct stake { /* The unpaid earnings from one Streamr sponsorship. */
     int64_t id;
     money owed;
 };
 
 struct reading {
     char node[2 * NAME_SIZE];
-    money counted; /* see enum counting */
-    money before;  /* COUNTS_MONTH: of the month before */
+    money counted; /* The earnings counter: see enum counting. */
+    money before;  /* For COUNTS_MONTH: the previous month's earnings. */
     money held, owed, paid;
     struct stake stakes[STAKES_MAX];
     size_t stakes_n;
@@ -30,11 +30,11 @@ struct reading {
     char remark[REMARK_SIZE];
 };
 
-/* None of the nodes says what it earns an hour. */
+/* How a node counts its earnings. None reports an hourly rate. */
 enum counting {
     COUNTS_MONTH,  /* since the month began, in UTC; it may be corrected downwards */
-    COUNTS_TOTAL,  /* since some beginning of its own */
-    COUNTS_STAKES, /* for each stake, since that was last paid out */
+    COUNTS_TOTAL,  /* Since an arbitrary start. */
+    COUNTS_STAKES, /* Per stake, since its last payout. */
 };
 
 enum secrecy { SECRET_NONE, SECRET_OPTIONAL, SECRET_NEEDED };
@@ -43,10 +43,12 @@ struct poll;
 
 struct adapter_step {
     const char *path;
-    void (*more)(struct buf *path, struct buf *body, const struct poll *p); /* NULL: a plain GET */
-    bool (*take)(struct poll *p, struct bytes json); /* false: it is not as documented */
-    bool optional; /* it says nothing of money, and not every node has it */
-    bool of_chain; /* it goes to the account's `rpc` */
+    /* Extends the path or writes a body; may be NULL. */
+    void (*more)(struct buf *path, struct buf *body, const struct poll *p);
+    /* Returns false if the format is unexpected. */
+    bool (*take)(struct poll *p, struct bytes json);
+    bool optional; /* Reports no earnings, and not every node supports it. */
+    bool of_chain; /* Sent to the account's `rpc` URL. */
 };
 
 struct adapter {
@@ -55,10 +57,10 @@ struct adapter {
     enum counting counter;
     const char *quality; /* exact, estimated or scraped */
     enum secrecy secret;
-    const char *scheme; /* before the secret in the header Authorization */
-    int64_t every_s;    /* at least */
+    const char *scheme; /* Prefix of the secret in the Authorization header. */
+    int64_t every_s;    /* Minimum poll interval. */
     int64_t vetting_s;
-    const struct adapter_step *steps; /* the last has no path */
+    const struct adapter_step *steps; /* Terminated by a NULL path. */
 };
 
 extern const struct adapter *const adapters[PROTOCOLS];
@@ -68,17 +70,17 @@ struct poll {
     int64_t now_s;
     size_t step;
     struct reading reading;
-    money unsettled; /* Storj: of the month before, until a pay stub has it */
+    money unsettled; /* Storj: last month's payout, until it appears in a pay stub. */
     char trouble[REMARK_SIZE];
-    struct arena mem; /* of one answer */
+    struct arena mem; /* Freed after each response. */
 };
 
 enum poll_result { POLL_GOES_ON, POLL_DONE, POLL_FAILED };
 
 void poll_begin(struct poll *p, const struct account *a, int64_t now_s);
-/* The next request; a body makes it a POST of JSON. */
+/* Builds the next request. If it has a body, it is a JSON POST. */
 const struct adapter_step *poll_request(const struct poll *p, struct buf *path, struct buf *body);
-/* Its answer. POLL_FAILED: p->trouble says why. */
+/* Handles the response. For POLL_FAILED, p->error has the reason. */
 enum poll_result poll_take(struct poll *p, long status, struct bytes body);
 
 /* ---- for the adapters ---- */
@@ -88,12 +90,12 @@ enum poll_result poll_take(struct poll *p, long status, struct bytes body);
 extern const struct adapter adapter_golem, adapter_grass, adapter_storj, adapter_streamr;
 
 struct bytes poll_member(struct poll *p, struct bytes object, const char *name);
-/* Adds a member that is an amount. False: it is none, or the sum is beyond what any node earns. */
+/* Adds the amount in a JSON member to *sum. Returns false if it is not a number, or the sum is implausibly large. */
 bool poll_add(struct poll *p, money *sum, struct bytes object, const char *name, unsigned scale);
 bool poll_add_money(money *sum, money m);
-/* A member that is a count; 0 where it is none. */
+/* Returns the count in a JSON member, or 0 if it is missing or invalid. */
 int64_t poll_count(struct poll *p, struct bytes object, const char *name);
-/* Of several remarks the gravest stays, and of these the first. */
+/* Keeps the first of the most severe remarks. */
 void poll_remark(struct poll *p, enum health_level level, const char *text);
 
 /* Months are counted from January 1970. */

@@ -1,5 +1,5 @@
-/* The REST API of Golem's yagna. What a provider earns is the invoices that it issued and that were accepted; those of
- * two months are read, since all of them would be more each time. */
+/* The REST API of Golem's yagna. A provider's earnings are its accepted invoices. Only two months of them are read,
+ * because the full list grows without bound. */
 #include "addons/earn/adapter.h"
 #include "addons/earn/raw_json.h"
 
@@ -27,7 +27,7 @@ static struct bytes text_of(struct poll *p, struct bytes object, const char *nam
     return raw_text(poll_member(p, object, name), &p->mem);
 }
 
-/* Test networks pay in tGLM, which is worth nothing: erc20-hoodi-tglm beside erc20-polygon-glm. */
+/* Test networks pay in worthless tGLM: erc20-hoodi-tglm, as opposed to erc20-polygon-glm. */
 static bool is_in_glm(struct bytes platform)
 {
     return platform.len > 4 &&

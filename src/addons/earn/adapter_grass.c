@@ -1,5 +1,5 @@
-/* Grass documents no API. These two requests are what its dashboard is known to make; they may change any day. It pays
- * in points. */
+/* Grass has no documented API. Its dashboard makes these two requests, which may change at any time. Grass pays in
+ * points. */
 #include "addons/earn/adapter.h"
 #include "addons/earn/raw_json.h"
 

@@ -1,10 +1,10 @@
-/* The dashboard API of Storj's storagenode. Its estimates are cents with a fraction; pay stubs and what is held back
- * are millionths of a dollar. */
+/* The dashboard API of Storj's storagenode. Estimates are in fractional cents. Pay stubs and held amounts are in
+ * millionths of a dollar. */
 #include "addons/earn/adapter.h"
 #include "addons/earn/raw_json.h"
 
 #define MICRO_OF_CENTS 4
-#define FIRST_MONTH    "2019-01" /* the network paid nobody before */
+#define FIRST_MONTH    "2019-01" /* The network made no earlier payments. */
 
 static bool take_node(struct poll *p, struct bytes json)
 {
@@ -67,7 +67,7 @@ static bool take_satellites(struct poll *p, struct bytes json)
     return raw_is_list(audits);
 }
 
-/* What was earned is the payout together with what is held back of it. */
+/* Earnings are the payout plus the held amount. */
 static bool take_estimate(struct poll *p, struct bytes json)
 {
     struct bytes now = poll_member(p, json, "currentMonth");
@@ -103,7 +103,7 @@ static void until_this_month(struct buf *path, struct buf *body, const struct po
     month_write(path, month_of(p->now_s));
 }
 
-/* A stub's `paid` is what became due, `distributed` what was sent to the wallet. */
+/* In a pay stub, `paid` is the amount that became due, and `distributed` the amount sent to the wallet. */
 static bool take_stubs(struct poll *p, struct bytes json)
 {
     struct reading *r = &p->reading;

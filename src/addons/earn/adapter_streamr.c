@@ -1,14 +1,15 @@
-/* A node of Streamr says only how it is connected. What it earns stands in its operator's contract, whose
- * getSponsorshipsAndEarnings() returns (address[], uint256[], uint256) in the encoding of Solidity's ABI: words of 32
- * bytes, of which the first two say where each list begins, with its length. */
+/* A Streamr node reports only its connectivity. Its earnings are in its operator's contract, whose
+ * getSponsorshipsAndEarnings() returns (address[], uint256[], uint256) in Solidity's ABI encoding: words of 32
+ * bytes, the first two of which are the offsets of the length-prefixed lists. */
 #include "addons/earn/adapter.h"
 #include "addons/earn/raw_json.h"
 
-#define SELECTOR    "0x2ebd89d1" /* the Keccak-256 of "getSponsorshipsAndEarnings()" begins so */
+/* First 4 bytes of the Keccak-256 of "getSponsorshipsAndEarnings()". */
+#define SELECTOR    "0x2ebd89d1"
 #define WORD_BYTES  32
 #define WORD_DIGITS 64u
-#define LOW_DIGITS  28u /* more than any amount has */
-#define ID_DIGITS   13u /* of an address: enough to tell it from the others */
+#define LOW_DIGITS  28u /* Hex digits; enough for any amount. */
+#define ID_DIGITS   13u /* Hex digits of an address, enough to identify it. */
 
 static bool take_info(struct poll *p, struct bytes json)
 {
@@ -25,7 +26,7 @@ static void call(struct buf *path, struct buf *body, const struct poll *p)
                p->account->contract);
 }
 
-/* The last `digits` of a word; negative: there is no such word. */
+/* Parses the last `digits` hex digits of a word. Negative if the word is missing or invalid. */
 static money word_end(struct bytes words, money number, size_t digits)
 {
     money ret = 0;
@@ -44,7 +45,7 @@ static money word_end(struct bytes words, money number, size_t digits)
     return ret;
 }
 
-/* Negative also where it is too large. */
+/* Parses a whole word. Also negative if the value is too large. */
 static money word(struct bytes words, money number)
 {
     money ret = word_end(words, number, LOW_DIGITS);

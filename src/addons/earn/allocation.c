@@ -38,12 +38,12 @@ struct allocation allocation_of(const struct pool pools[PROTOCOLS], const int64_
     return ret;
 }
 
-/* ---- the best ---- */
+/* ---- the optimum ---- */
 
-/* The best that a pool and all behind it do with so many points beyond their least. */
+/* The optimum for one pool and all later ones, given a number of points above their minimums. */
 struct cell {
     worth net;
-    int64_t changed; /* points */
+    int64_t changed; /* Points changed. */
     int64_t units;   /* of this pool */
 };
 
@@ -85,9 +85,10 @@ struct allocation allocation_best(const struct pool pools[PROTOCOLS], int64_t ca
     return allocation_of(pools, units);
 }
 
-/* ---- from one to another ---- */
+/* ---- moves between two pools ---- */
 
-/* So many units are taken, and as many are given as that makes room for; none of either where that is none. */
+/* Removes `taken` units from one pool, and gives the other as many as fit into the freed points. Changes nothing if
+ * none fits. */
 static struct allocation shifted(const struct pool pools[PROTOCOLS], size_t from, size_t to,
                                  int64_t taken)
 {

@@ -23,37 +23,37 @@ struct curve_point {
     worth hourly;
 };
 
-struct curve { /* a zeroed one earns nothing */
+struct curve { /* A zeroed curve earns nothing. */
     struct curve_point points[CURVE_POINTS_MAX];
     size_t n;
 };
 
-/* By rising units, from 1; one that does not rise is passed over. */
+/* Add points by increasing units, from 1. A point out of order is ignored. */
 void curve_add(struct curve *c, int64_t units, worth hourly);
 worth curve_at(const struct curve *c, int64_t units); /* up to UNITS_MOST */
 
 struct pool {
     struct curve curve;
     int64_t now, least, most, size;
-    /* What a change costs, as worth an hour: its cost once, spread over the horizon. */
-    int64_t late_ppm; /* of what more units earn: it does not come at once */
-    worth forfeit;    /* for each unit less */
+    /* The one-time costs of a change, as hourly amounts spread over the planning horizon. */
+    int64_t late_ppm; /* Fraction of the gain that is lost while new units start up. */
+    worth forfeit;    /* For each removed unit. */
     worth restart;    /* for any change */
 };
 
 struct allocation {
     int64_t units[PROTOCOLS];
-    worth gain, cost; /* an hour, beside what is now; the net gain is their difference */
-    int64_t moved;    /* points that are taken, or that are given, whichever are more */
+    worth gain, cost; /* Per hour, relative to the current allocation. */
+    int64_t moved;    /* The larger of the points removed and the points added. */
 };
 
-/* These units, with what they would bring. */
+/* Evaluates the given units. */
 struct allocation allocation_of(const struct pool pools[PROTOCOLS], const int64_t units[PROTOCOLS]);
 struct allocation allocation_best(const struct pool pools[PROTOCOLS], int64_t capacity);
-/* The best move from one pool to another, also where that loses. Nothing is moved where their limits allow none. */
+/* Returns the best move from one pool to another, even if it loses money. Moves nothing if their limits forbid it. */
 struct allocation allocation_between(const struct pool pools[PROTOCOLS], size_t from, size_t to);
-/* For comparison: a tenth of the pool that earns least for a point goes to the one that earns most, unless that
- * loses. */
+/* A baseline for comparison: moves a tenth of the pool with the lowest earnings per point to that with the highest,
+ * if that is a net gain. */
 struct allocation allocation_greedy(const struct pool pools[PROTOCOLS]);
 
 #endif

@@ -6,7 +6,7 @@
 
 #define BACKOFF_MOST_S (15 * INT64_C(60))
 #define RETRY_MOST_S   (6 * HOUR_S)
-#define MONTH_TURN_S   INT64_C(300) /* the clocks of a node and of its poller differ by less */
+#define MONTH_TURN_S   INT64_C(300) /* Assumed maximum clock skew between a node and its poller. */
 
 static const struct stored_field stake_fields[] = {
     STORED_NUMBER_OF(stake, id, COUNT_MOST), STORED_MONEY_OF(stake, owed), {0}};
@@ -91,7 +91,8 @@ money cashbook_month(const struct cashbook *b, int64_t month)
     return sum_of(b->months, b->months_n, month);
 }
 
-/* Each day gets its share of what is left, so that no minor unit is lost by rounding. */
+/* Spreads an amount over the days of an interval. Each share is computed from the remainder, so rounding loses
+ * nothing. */
 static void earn(struct cashbook *b, money m, int64_t from_s, int64_t to_s)
 {
     b->earned = money_clamp(b->earned + m);
@@ -124,8 +125,8 @@ static void enter_months(struct cashbook *b, const struct reading *r, int64_t no
     earn(b, r->counted, begin_s, now_s);
 }
 
-/* One that owes much less than it did was paid out, and has earned what it owes since. A small fall is an answer from
- * an older block: it is taken off, and comes back with the next one. */
+/* If a stake's balance fell by half or more, it was paid out, and the whole new balance counts as earned. A smaller
+ * drop is a response from an older block: it is subtracted, and the next reading adds it back. */
 static money stakes_earned(const struct reading *was, const struct reading *is)
 {
     money ret = 0;
@@ -147,7 +148,8 @@ void cashbook_enter(struct cashbook *b, const struct account *a, const struct re
     bool goes_on = b->at_s && bytes_equal_str(bytes_str(b->last.node), r->node);
 
     b->tried_s = now_s;
-    now_s = now_s > b->at_s ? now_s : b->at_s; /* the host before may have been ahead */
+    /* The previous poller's clock may have been ahead. */
+    now_s = now_s > b->at_s ? now_s : b->at_s;
     if (goes_on && counter == COUNTS_MONTH) {
         enter_months(b, r, now_s);
     } else if (goes_on && counter == COUNTS_STAKES) {
@@ -185,7 +187,7 @@ void cashbook_schedule(struct cashbook *b, const struct account *a, int64_t retr
     wait_s = wait_s > a->every_s ? wait_s : a->every_s;
     b->next_s = b->tried_s + wait_s + 1 + (int64_t)(random % (uint64_t)(wait_s / 10));
 
-    /* Around the turn of a month nobody knows which of the two a node speaks of. */
+    /* Avoid polling near the turn of a month, when it is unclear which month the node reports. */
     int64_t turn_s = month_begin_s(month_of(b->next_s + MONTH_TURN_S));
 
     if (adapters[a->protocol]->counter == COUNTS_MONTH && b->next_s < turn_s + MONTH_TURN_S)

@@ -20,16 +20,16 @@ struct period_sum {
     money sum;
 };
 
-struct cashbook {    /* a zeroed one is empty */
-    int64_t account; /* its id */
+struct cashbook {    /* A zeroed struct is empty. */
+    int64_t account; /* The account's id. */
     char host[NAME_SIZE];
     int64_t tried_s, next_s, took_ms;
-    int64_t failures; /* in a row */
+    int64_t failures; /* Consecutive failed polls; `trouble` is the last error. */
     char trouble[REMARK_SIZE];
-    int64_t since_s, at_s; /* of the first reading and the last; 0: there was none */
+    int64_t since_s, at_s; /* Times of the first and last readings; 0 if there is none. */
     int64_t readings;
     struct reading last;
-    money earned;                                           /* between the two */
+    money earned;                                           /* Between since_s and at_s. */
     struct period_sum days[BOOK_DAYS], months[BOOK_MONTHS]; /* the oldest first */
     size_t days_n, months_n;
 };
@@ -39,8 +39,8 @@ extern const struct stored_field cashbook_fields[];
 void cashbook_enter(struct cashbook *b, const struct account *a, const struct reading *r,
                     int64_t now_s);
 void cashbook_fail(struct cashbook *b, const char *trouble, int64_t now_s);
-/* After either: the interval and up to a tenth more by `random`; longer after failures, and where the node asked for
- * that (`retry_s`). */
+/* Schedules the next poll after a reading or failure: the account's interval, with exponential backoff after
+ * failures, or the node's `retry_s` if longer. `random` adds up to 10 % jitter. */
 void cashbook_schedule(struct cashbook *b, const struct account *a, int64_t retry_s,
                        uint64_t random);
 

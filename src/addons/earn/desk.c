@@ -54,7 +54,7 @@ static void judge(struct desk *d, struct reallocation *r, const money rates[PROT
         worth one = 0;
 
         if (!s->measured && g->units != s->units) {
-            r->trial = TRIAL_NONE; /* somebody changed it: there is no telling */
+            r->trial = TRIAL_NONE; /* The pool was changed again, so the outcome is unknown. */
             return;
         }
         if (!s->measured && g->measured_s) {

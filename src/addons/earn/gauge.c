@@ -4,9 +4,9 @@
 
 #include <string.h>
 
-#define MEASURES_MOST   12 /* in a level's mean */
-#define MEASURES_STEADY 4  /* before so many, its mean moves by chance and not by demand */
-#define STRAYS_USUAL    4  /* further off than so many times the usual is a jump */
+#define MEASURES_MOST   12 /* Window of a level's moving average. */
+#define MEASURES_STEADY 4  /* With fewer samples, a change of the mean is noise, not demand. */
+#define STRAYS_USUAL    4  /* A deviation above this multiple of the typical one is a jump. */
 #define DRIFT_MOST_PPM  (10 * MILLION)
 #define LEVEL_LASTS_S   (90 * DAY_S)
 
@@ -84,7 +84,7 @@ static struct level *level_now(struct gauge *g, int64_t now_s)
     return &g->levels[at];
 }
 
-/* By what share of the larger one two measures differ. */
+/* Returns the difference relative to the larger value. */
 static int64_t apart_ppm(money a, money b)
 {
     money larger = a > b ? a : b, smaller = a > b ? b : a;
@@ -108,13 +108,13 @@ static void record(struct gauge *g, money hourly, int64_t now_s)
     struct level *l = level_now(g, now_s);
     int64_t off_ppm = apart_ppm(hourly, l->hourly), usual_ppm = STRAYS_USUAL * g->stray_ppm;
     bool stayed = g->measured_s && l->measures, jumped = off_ppm > usual_ppm;
-    /* What it earned at another time counts no more than this measure, and before a jump not at all. */
+    /* The mean from an earlier stay at this level counts as one sample. After a jump it is discarded. */
     int64_t weight = jumped ? 0 : stayed || !l->measures ? l->measures : 1;
     money mean = (l->hourly * weight + hourly) / (weight + 1);
 
     if (stayed && (jumped || weight >= MEASURES_STEADY))
         drift(g, l->hourly, mean);
-    if (stayed) { /* one jump makes it no noisier, but many do */
+    if (stayed) { /* Capped, so that one jump barely raises the noise estimate, but many do. */
         int64_t counts_ppm = g->stray_ppm && jumped ? usual_ppm : off_ppm;
 
         g->stray_ppm += (counts_ppm - g->stray_ppm) / (g->stray_ppm ? MEASURES_MOST : 1);
@@ -147,7 +147,7 @@ bool gauge_curve(struct curve *ret, const struct gauge *g, unsigned scale, money
     return rate > 0;
 }
 
-/* ---- measures ---- */
+/* ---- measurements ---- */
 
 static const struct gauge_mark *mark_of(const struct gauge *g, int64_t account)
 {
@@ -224,7 +224,7 @@ void gauge_look(struct gauge *g, enum protocol protocol, const struct scene *s)
         measure(g, protocol, s);
         return;
     }
-    /* By the minute, so that there is not something new to be stored at each look. */
+    /* Rounded up to a minute, so that the stored state does not change with every update. */
     int64_t next_s = (s->now_s / 60 + 1) * 60;
 
     g->from_s = g->from_s > next_s ? g->from_s : next_s;

@@ -17,28 +17,28 @@ struct level {
     money hourly;
 };
 
-struct gauge_mark { /* where an account stood when the measure began */
+struct gauge_mark { /* An account's total at the start of the measurement. */
     int64_t account, at_s;
     money earned;
 };
 
-struct gauge { /* a zeroed one has seen nothing */
+struct gauge { /* A zeroed struct has no data. */
     char service[NAME_SIZE];
-    int64_t step_millis; /* levels say nothing of another service, or other units */
+    int64_t step_millis; /* A change of this or of `service` resets the gauge. */
     int64_t seen, units;
-    int64_t changed_s;  /* 0: it was found so */
+    int64_t changed_s;  /* Last change of `units`; 0 if none was observed. */
     int64_t from_s;     /* readings before this do not count */
-    int64_t measured_s; /* 0: not since it changed */
-    money latest;       /* an hour, by that measure */
-    int64_t stray_ppm;  /* by how much a measure usually differs from the mean */
+    int64_t measured_s; /* Last measurement; 0 if there is none since the change. */
+    money latest;       /* Hourly earnings in that measurement. */
+    int64_t stray_ppm;  /* Typical deviation of a measurement from the mean. */
     struct gauge_mark marks[ACCOUNTS_MAX];
-    struct level levels[CURVE_POINTS_MAX]; /* by units */
+    struct level levels[CURVE_POINTS_MAX]; /* Sorted by units. */
     size_t marks_n, levels_n;
 };
 
 extern const struct stored_field gauge_fields[];
 
-/* All that is known at one moment. */
+/* A snapshot of the inputs for a decision. */
 struct scene {
     const struct terms *terms;
     const struct cashbook *books; /* one for each account */
@@ -50,9 +50,9 @@ bool scene_rests(const struct scene *s, size_t account);
 
 /* A protocol without a service is measured as a pool of one unit. */
 void gauge_look(struct gauge *g, enum protocol protocol, const struct scene *s);
-/* The level that it is at. False: that was not measured since it changed. */
+/* Gets the hourly earnings at the current level. Returns false if they were not measured since the last change. */
 bool gauge_hourly(money *ret, const struct gauge *g);
-/* False: a level has no worth by this rate. */
+/* Builds the earnings curve. Returns false if the levels cannot be converted at this rate. */
 bool gauge_curve(struct curve *ret, const struct gauge *g, unsigned scale, money rate);
 
 #endif

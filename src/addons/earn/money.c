@@ -1,6 +1,6 @@
 #include "addons/earn/money.h"
 
-#define DIGITS_MOST 400 /* of a number that is read */
+#define DIGITS_MOST 400 /* Longest accepted input. */
 #define POWER_MOST  1000
 
 money money_whole(unsigned scale)
@@ -24,7 +24,7 @@ static size_t digits_end(struct bytes t, size_t at)
     return at;
 }
 
-/* What stands behind the digits: nothing, or "e-7". */
+/* Parses an optional exponent such as "e-7". */
 static bool read_power(int *ret, struct bytes t, size_t at)
 {
     *ret = 0;
@@ -54,7 +54,7 @@ bool money_read(money *ret, struct bytes text, unsigned scale)
     if (point == from || end == point + 1 || text.len > DIGITS_MOST ||
         !read_power(&power, text, end))
         return false;
-    /* So many digits stand before the point of minor units; the next one rounds. */
+    /* The number of digits down to the minor unit. The next digit rounds. */
     int left = (int)(point - from) + power + (int)scale;
 
     for (size_t at = from; left >= 0 && m <= MONEY_MOST; at++, left--) {
@@ -71,7 +71,7 @@ bool money_read(money *ret, struct bytes text, unsigned scale)
 
 void money_write(struct buf *out, money m, unsigned scale)
 {
-    uint8_t digits[64]; /* the last one first */
+    uint8_t digits[64]; /* Least significant first. */
     unsigned n = 0, last = 0;
 
     if (m < 0)
@@ -98,7 +98,8 @@ money money_rescale(money m, unsigned from, unsigned to)
 
 bool money_worth(worth *ret, money m, unsigned scale, money rate)
 {
-    unsigned fine = scale < RATE_SCALE ? scale : RATE_SCALE; /* leaves room for the product */
+    /* Keeps the product within 128 bits. */
+    unsigned fine = scale < RATE_SCALE ? scale : RATE_SCALE;
     money product;
 
     if (rate <= 0 || __builtin_mul_overflow(money_rescale(m, scale, fine), rate, &product))

@@ -19,21 +19,21 @@ struct currency {
 #define MILLION     INT64_C(1000000)
 #define WORTH_SCALE 6
 #define WORTH_MOST  (1000 * MILLION * MILLION)
-#define RATE_SCALE  12 /* of what one whole of a currency is worth */
+#define RATE_SCALE  12 /* Decimals of an exchange rate. */
 /* Far enough below 2^127 to be multiplied by the seconds of a year. */
 #define MONEY_MOST ((money)WORTH_MOST * WORTH_MOST)
 
 money money_whole(unsigned scale); /* 10^scale */
-money money_clamp(money m);        /* to MONEY_MOST, either way */
+money money_clamp(money m);        /* To the range of plus or minus MONEY_MAX. */
 
-/* A number as JSON writes it, to the nearest minor unit. False: it is none, or beyond MONEY_MOST. */
+/* Parses a JSON number, rounded to the nearest minor unit. Returns false if it is invalid or exceeds MONEY_MAX. */
 bool money_read(money *ret, struct bytes text, unsigned scale);
-/* With all the decimals that it has, and two at least where the scale has them: 12.50, 0.000001. */
+/* Writes all significant decimals, and at least two if the scale allows: 12.50, 0.000001. */
 void money_write(struct buf *out, money m, unsigned scale);
-/* The same money with fewer or more decimals, to the nearest. */
+/* Converts to another scale, rounding to nearest. */
 money money_rescale(money m, unsigned from, unsigned to);
 
-/* False: there is no rate (0), or it is worth more than WORTH_MOST. */
+/* Converts to the user's currency. Returns false if the rate is missing (0), or the result exceeds WORTH_MAX. */
 bool money_worth(worth *ret, money m, unsigned scale, money rate);
 
 #endif

@@ -5,7 +5,8 @@
 #define WATCHED_S   600
 #define STRAY_MOST  (WORTH_MOST / 10) /* keeps the squares within 128 bits */
 
-/* The 95th percentile of Student's t in thousandths, for 2, 3, ... degrees of freedom; the last stands for all more. */
+/* The 95th percentile of Student's t in thousandths, for 2, 3, ... degrees of freedom. The last entry also serves
+ * for higher ones. */
 static const int64_t student[] = {2920, 2353, 2132, 2015, 1943, 1895, 1860, 1833, 1812,
                                   1796, 1782, 1771, 1761, 1753, 1746, 1740, 1734, 1729};
 
@@ -18,7 +19,8 @@ static money square_root(money n)
     return root;
 }
 
-/* t * s * sqrt(d + d^2 / n) for d days that are left. Squares are of millionths, whatever the currency's scale. */
+/* Returns t * s * sqrt(d + d^2 / n) for d remaining days. Deviations are squared in millionths, regardless of the
+ * currency's scale. */
 static money half_band(const struct cashbook *b, unsigned scale, int64_t first, int64_t n,
                        money mean, int64_t left_s)
 {

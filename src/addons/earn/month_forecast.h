@@ -11,7 +11,8 @@
 
 struct month_forecast {
     bool known, banded;
-    money expected, low, high; /* not known: what it has; not banded: all three are the same */
+    /* Unless `known`, the earnings so far. Unless `banded`, all three are equal. */
+    money expected, low, high;
 };
 
 struct month_forecast month_forecast(const struct cashbook *b, unsigned scale, int64_t now_s);

@@ -4,8 +4,8 @@
 
 #include <string.h>
 
-#define FAILURES_TOLD 2   /* one failed poll of a node that had answered is no alert */
-#define OVERDUE_S     120 /* beyond its deadline */
+#define FAILURES_TOLD 2   /* A single failed poll of a working node raises no alert. */
+#define OVERDUE_S     120 /* Grace period after a poll's deadline. */
 
 static const struct stored_field notice_fields[] = {
     STORED_TEXT_OF(notice, kind),

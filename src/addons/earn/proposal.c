@@ -18,10 +18,10 @@ static int64_t most_of(int64_t a, int64_t b)
 
 /* ---- pools ---- */
 
-/* What its accounts say of a pool. */
+/* Totals over a pool's accounts. */
 struct holdings {
     money held;
-    int64_t slots; /* nobody would see what an instance beyond these earns */
+    int64_t slots; /* Instances beyond this number have no account to measure them. */
 };
 
 static struct holdings holdings_of(const struct scene *s, enum protocol protocol)
@@ -41,7 +41,7 @@ static struct holdings holdings_of(const struct scene *s, enum protocol protocol
 
 static void set_costs(struct pool *p, const struct pool_terms *t, worth held, int64_t horizon_s)
 {
-    if (t->step_millis) { /* another limit restarts all of its nodes, and loses none */
+    if (t->step_millis) { /* A new CPU limit restarts all nodes, but removes none. */
         p->restart = (worth)((money)most_of(curve_at(&p->curve, p->now), 0) *
                              least_of(t->restart_s, horizon_s) / horizon_s);
         return;
@@ -51,7 +51,7 @@ static void set_costs(struct pool *p, const struct pool_terms *t, worth held, in
         p->forfeit = (worth)((money)held * HOUR_S / horizon_s / p->now);
 }
 
-/* Fills in what is known; returns why it takes no part, or NULL. */
+/* Fills in *p as far as possible. Returns why the pool is excluded, or NULL. */
 static const char *make_pool(struct pool *p, enum protocol protocol, const struct gauge *g,
                              const struct scene *s, money rate)
 {
@@ -186,7 +186,7 @@ bool proposal_allows(const struct proposal *p, const struct scene *s,
     return !why[0];
 }
 
-/* ---- doing it ---- */
+/* ---- applying ---- */
 
 static void add_step(struct reallocation *r, size_t protocol, int64_t units, const struct desk *d,
                      const struct scene *s)

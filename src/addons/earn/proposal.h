@@ -12,29 +12,30 @@
 
 enum verdict {
     VERDICT_REFUSED, /* there is nothing to do, or a check forbids it */
-    VERDICT_OFFERED, /* a person may have it done */
-    VERDICT_TAKEN,   /* it is done by itself */
+    VERDICT_OFFERED, /* A user may apply it. */
+    VERDICT_TAKEN,   /* It is applied automatically. */
 };
 
 struct proposal {
     struct pool pools[PROTOCOLS];
-    const char *fixed[PROTOCOLS]; /* why a pool takes no part; NULL: it does */
+    const char *fixed[PROTOCOLS]; /* Why a pool is excluded, or NULL. */
     int64_t capacity, used;
-    worth hourly; /* what the pools earn now, as far as that is known */
+    worth hourly; /* The pools' current earnings, as far as known. */
     struct allocation best, greedy;
     int64_t confidence_ppm;
     enum verdict verdict;
-    char why[REMARK_SIZE]; /* that verdict */
+    char why[REMARK_SIZE]; /* The reason for the verdict. */
 };
 
 void proposal_make(struct proposal *ret, const struct desk *d, const struct scene *s,
                    const money rates[PROTOCOLS]);
 
-/* Whether a person may have these units, whatever they earn. False: *why says what stands against it. */
+/* Whether a user may set these units, regardless of earnings. Otherwise `why` has the reason. */
 bool proposal_allows(const struct proposal *p, const struct scene *s,
                      const int64_t units[PROTOCOLS], char why[REMARK_SIZE]);
 
-/* Enters the steps to these units, of which some differ from what is. NULL: to the best ones, which will be judged. */
+/* Starts a reallocation to `units`, which must differ from the current ones. NULL selects the best allocation, whose
+ * outcome is evaluated later. */
 struct reallocation *proposal_begin(const struct proposal *p, struct desk *d, const struct scene *s,
                                     const int64_t *units);
 

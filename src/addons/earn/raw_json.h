@@ -8,18 +8,19 @@
 #include "addons/earn/money.h"
 #include "lib/base/arena.h"
 
-struct bytes raw_whole(struct bytes text, struct arena *mem); /* empty: it is no JSON */
+/* Validates and trims; empty if it is not JSON. */
+struct bytes raw_whole(struct bytes text, struct arena *mem);
 struct bytes raw_member(struct bytes object, const char *name, struct arena *mem);
-/* The items of a list, one after the other; *at begins as 0. False: no more. */
+/* Iterates over a list. Start with *at = 0. Returns false at the end. */
 bool raw_item(struct bytes list, size_t *at, struct bytes *ret, struct arena *mem);
 
-bool raw_is_null(struct bytes value); /* or not there */
-bool raw_is_list(struct bytes value); /* or null, which is how Go writes an empty one */
-struct bytes raw_text(struct bytes value, struct arena *mem); /* empty: it is no string */
-/* A number, also within a string. False: it is none. */
+bool raw_is_null(struct bytes value); /* Also true if absent. */
+bool raw_is_list(struct bytes value); /* Also true for null, which Go writes for an empty list. */
+struct bytes raw_text(struct bytes value, struct arena *mem); /* Empty unless it is a string. */
+/* Parses a number, which may be quoted. Returns false if it is invalid. */
 bool raw_money(money *ret, struct bytes value, unsigned scale, struct arena *mem);
 
-/* Makes it a C string of `size` bytes at most; what is no printable ASCII becomes a question mark. */
+/* Copies to a C string of at most `size` bytes, replacing everything but printable ASCII with '?'. */
 void text_keep(char *to, size_t size, struct bytes text);
 void text_keep_printf(char *to, size_t size, const char *format, ...)
     __attribute__((format(printf, 3, 4)));

@@ -93,7 +93,7 @@ void reallocation_took(struct reallocation *r, const char *failure)
         r->stored = !failure;
         r->given_up = failure != NULL;
     } else if (kind == CHORE_UNDO) {
-        r->stuck = r->stuck || failure; /* the others are put back all the same */
+        r->stuck = r->stuck || failure; /* The other steps are still rolled back. */
         r->undone++;
     } else if (failure) {
         turn_back(r, failure);

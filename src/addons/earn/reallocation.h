@@ -9,15 +9,15 @@
  * stored rolls it back. Steps set an absolute number, so it is harmless to roll back a step that did not run, or to
  * roll one back twice. There are no locks, and a rollback does not wait for the step that failed.
  *
- *     for (struct chore c; (c = reallocation_next(r)).kind != CHORE_NONE;)
- *         reallocation_took(r, perform(c));
+ *     for (struct move_task c; (c = reallocation_next(r)).kind != MOVE_TASK_NONE;)
+ *         reallocation_report(r, perform(c));
  */
 #include "addons/earn/stored.h"
 #include "addons/earn/terms.h"
 
 enum reallocation_state { MOVE_NONE, MOVE_GOING, MOVE_UNDOING, MOVE_DONE, MOVE_UNDONE };
 
-/* Whether it brought what was promised. */
+/* Whether the predicted gain was achieved. */
 enum trial { TRIAL_NONE, TRIAL_OPEN, TRIAL_TRUE, TRIAL_FALSE };
 
 #define SIZE_CLASSES 3
@@ -25,23 +25,24 @@ enum trial { TRIAL_NONE, TRIAL_OPEN, TRIAL_TRUE, TRIAL_FALSE };
 struct pool_step {
     int64_t protocol;
     char service[NAME_SIZE];
-    int64_t by_limit; /* it sets thousandths of a processor; else the count */
-    int64_t from, to; /* in these */
-    int64_t units;    /* that `to` is */
-    money gained;     /* an hour: first less what it earned before, */
-    int64_t measured; /* and then with what it earns after */
+    int64_t by_limit; /* The step sets the CPU limit in millicores, instead of the count. */
+    int64_t from, to; /* Millicores or instances. */
+    int64_t units;    /* `to`, in pool units. */
+    money gained;     /* Change of the hourly earnings. Initially minus the old earnings. */
+    int64_t measured; /* The new earnings have been added to `gained`. */
 };
 
 struct reallocation {
     int64_t at_s, state, begun;
-    int64_t wish; /* of a person, which it answers; 0: none */
+    int64_t wish; /* Id of the user's request that caused it, or 0. */
     char cause[REMARK_SIZE], failure[REMARK_SIZE];
+    /* `trial` is an enum prediction. */
     int64_t trial, size_class;
-    worth promised; /* an hour */
+    worth promised; /* Predicted hourly gain. */
     struct pool_step steps[PROTOCOLS];
     size_t steps_n;
 
-    /* Of who carries it out; not stored. */
+    /* Runtime state of the executing host; not stored. */
     bool stored, stuck, given_up;
     int64_t undone;
 };
@@ -50,9 +51,9 @@ extern const struct stored_field reallocation_fields[];
 
 enum chore_kind {
     CHORE_NONE,
-    CHORE_STORE, /* only if nobody else has stored anything meanwhile */
-    CHORE_DO,    /* set the step's `to`, and see that it holds */
-    CHORE_UNDO,  /* set its `from` */
+    CHORE_STORE, /* Store the struct, by compare-and-swap. */
+    CHORE_DO,    /* Set the step's `to`, and verify that it takes effect. */
+    CHORE_UNDO,  /* Set the step's `from`. */
 };
 
 struct chore {
@@ -60,16 +61,17 @@ struct chore {
     const struct pool_step *step;
 };
 
-/* Before it begins, in any order. */
+/* Add the steps, in any order, before reallocation_begin(). */
 void reallocation_add(struct reallocation *r, const struct pool_step *step);
 void reallocation_begin(struct reallocation *r, const char *cause, int64_t now_s);
-/* Instead of that, for one that was read and is not over. */
+/* Starts the rollback of an unfinished reallocation that was loaded from the store. */
 void reallocation_recover(struct reallocation *r);
 bool reallocation_is_open(const struct reallocation *r);
 
-/* It may be open still when there is no more to do: when it could not be stored, or not be put back. Then it is read
- * again, and recovered. */
+/* Returns the next task. After MOVE_TASK_NONE the reallocation is still open if it could not be stored or rolled
+ * back. The caller then reloads and recovers it. */
 struct chore reallocation_next(const struct reallocation *r);
-void reallocation_took(struct reallocation *r, const char *failure); /* NULL: it is done */
+/* `failure` is NULL if the task succeeded. */
+void reallocation_took(struct reallocation *r, const char *failure);
 
 #endif

@@ -9,12 +9,12 @@
 
 enum stored_kind { STORED_NUMBER, STORED_MONEY, STORED_TEXT, STORED_ONE, STORED_LIST };
 
-struct stored_field { /* a table ends with one that has no name */
+struct stored_field { /* A table is terminated by a NULL name. */
     const char *name;
     enum stored_kind kind;
     size_t at;
-    size_t size;  /* of a text, or of a list's item */
-    int64_t most; /* of a number (an int64_t, not negative), or of a list's items */
+    size_t size;  /* Size of a string buffer, or of a list item. */
+    int64_t most; /* Maximum of a number (a non-negative int64_t), or of a list's length. */
     size_t count_at;
     const struct stored_field *fields;
 };
@@ -29,13 +29,13 @@ struct stored_field { /* a table ends with one that has no name */
 #define STORED_TEXT_OF(type, field)                                                                \
     STORED(type, field, STORED_TEXT, .size = STORED_SIZE(type, field))
 #define STORED_ONE_OF(type, field, table) STORED(type, field, STORED_ONE, .fields = (table))
-/* An array, with how many it has in the size_t FIELD_n. */
+/* An array whose length is in the size_t member FIELD_n. */
 #define STORED_LIST_OF(type, field, max, table)                                                    \
     STORED(type, field, STORED_LIST, .size = STORED_SIZE(type, field[0]), .most = (max),           \
            .count_at = offsetof(struct type, field##_n), .fields = (table))
 
 void stored_write(struct buf *out, const struct stored_field *fields, const void *value);
-/* False: it is unreadable, and *ret is all zero. */
+/* Returns false, with *ret zeroed, if the text is invalid. */
 bool stored_read(void *ret, size_t size, const struct stored_field *fields, struct bytes text);
 
 #endif

@@ -10,7 +10,7 @@
  */
 #include "addons/earn/money.h"
 
-/* In the order of their names, which decides ties. */
+/* In alphabetical order, which breaks ties. */
 enum protocol { PROTOCOL_GOLEM, PROTOCOL_GRASS, PROTOCOL_STORJ, PROTOCOL_STREAMR, PROTOCOLS };
 
 #define ACCOUNTS_MAX 64
@@ -26,44 +26,44 @@ enum protocol { PROTOCOL_GOLEM, PROTOCOL_GRASS, PROTOCOL_STORJ, PROTOCOL_STREAMR
 
 struct account {
     char name[NAME_SIZE];
-    int64_t id; /* when it was added, in ms: another one for each */
+    int64_t id; /* Creation time in ms; unique. */
     enum protocol protocol;
     char url[URL_SIZE];
-    char rpc[URL_SIZE], contract[NAME_SIZE]; /* of Streamr */
-    char host[NAME_SIZE];                    /* that polls it; empty: any */
-    int64_t slot;                            /* of its pool's service; -1: it stands for all */
+    char rpc[URL_SIZE], contract[NAME_SIZE]; /* Streamr only. */
+    char host[NAME_SIZE];                    /* The host that polls it; empty for any. */
+    int64_t slot; /* Its slot in the pool's service; -1 if it covers all slots. */
     int64_t every_s, deadline_s;
 };
 
 struct pool_terms {
-    char service[NAME_SIZE]; /* empty: its nodes are only watched */
-    int64_t step_millis;     /* a unit is so much of the processor limit; 0: it is an instance */
+    char service[NAME_SIZE]; /* If empty, the nodes are only monitored. */
+    int64_t step_millis;     /* Millicores of CPU limit per unit; 0 if a unit is an instance. */
     int64_t least, most, size;
-    int64_t vetting_s, restart_s; /* for which a new node, and one that restarts, earns nothing */
-    worth low;                    /* less than this an hour is an alert */
+    int64_t vetting_s, restart_s; /* How long a new or restarted node earns nothing. */
+    worth low;                    /* Hourly earnings below this raise an alert. */
 };
 
 struct terms {
     char currency[NAME_SIZE], rates[URL_SIZE];
-    int64_t capacity; /* points; 0: as many as the pools have now */
-    worth threshold;  /* an hour */
+    int64_t capacity; /* In points; 0 for the pools' current total. */
+    worth threshold;  /* A move must gain more than this per hour. */
     int64_t gain_ppm, confidence_ppm;
     bool automatic;
     int64_t hold_s, measure_s, horizon_s, patience_s;
     struct pool_terms pools[PROTOCOLS];
-    struct account accounts[ACCOUNTS_MAX]; /* by name */
+    struct account accounts[ACCOUNTS_MAX]; /* Sorted by name. */
     size_t accounts_n;
 };
 
-/* How a pool's service is found. */
+/* The observed state of a pool's service. */
 struct pool_sight {
-    bool there; /* it has a service, and that has units */
+    bool there; /* The service exists, and has a count or limit to change. */
     bool whole; /* all of its instances are healthy */
     int64_t units;
-    int64_t limit_millis; /* of processors, for each instance */
+    int64_t limit_millis; /* CPU limit of each instance. */
 };
 
-/* Its node is not meant to run now. */
+/* Whether the account's node should not be running now. */
 static inline bool account_rests(const struct account *a, const struct pool_terms *t,
                                  const struct pool_sight *s)
 {

@@ -45,8 +45,8 @@ const struct bus *bus_holder_key(struct connection *conn, const struct bus_holde
     return a.result == KITH_CLIENT_OK && a.kind == WIRE_BUS ? a.answer : NULL;
 }
 
-/* It says something to itself which only that edition of its rights allows. A connection that is lost is left to
- * whoever uses it next. */
+/* Tests whether the server has yet to load this edition of the permissions, by publishing to an inbox subject that
+ * only this edition allows. A lost connection is left for the next request to handle. */
 static bool is_behind(struct bus_link *b, struct bytes edition)
 {
     const char *chunks = nats_chunks(b->nats);
@@ -100,7 +100,7 @@ static int need(struct bus_link *b, enum access_right right, struct access_objec
     return KITH_DONE;
 }
 
-/* Requests to JetStream that less than `run` on everything is enough for. */
+/* JetStream requests that need less than `run` on everything. */
 static const struct {
     const char *begins;
     enum access_right right;

@@ -1,9 +1,9 @@
 #ifndef KITH_BUS_HOLDER_H
 #define KITH_BUS_HOLDER_H
 /*
- * Authorizes message bus commands for clients with a token. Before a command acts, it notifies the peer, which either
- * refuses it with the deciding rule, or makes the servers allow it (core/control/access/bus_holders.h). Without a token
- * these functions do nothing.
+ * Authorizes message bus commands for the holder of an API token. Before a command acts, it requests the permission
+ * from the daemon, which either refuses with the deciding rule, or makes the NATS servers allow it
+ * (core/control/access/bus_holders.h). Without a token these functions do nothing.
  */
 #include "core/auth/authority.h"
 #include "core/wire/gen/audit.h"
@@ -14,33 +14,36 @@
 struct bus_link;
 struct connection;
 
-struct bus_holder { /* zeroed: it has no token */
+struct bus_holder { /* Zeroed if the client has no token. */
     bool is;
-    struct access_rule
-        need; /* the last one that was allowed; its name is `name`. Right 0: none yet */
+    /* The last permission granted, or zero. Its object name is stored in `name`. */
+    struct access_rule need;
     uint8_t name[ACCESS_OBJECT_NAME_MAX];
-    char edition[BUS_EDITION_MAX + 1]; /* of its rights, that the server was last found to have */
+    /* The version of the permissions that the server is known to have loaded. */
+    char edition[BUS_EDITION_MAX + 1];
 };
 
-struct bus_purpose {             /* zeroed: it needs `run` on everything */
-    bool limited;                /* it names its subjects and streams later */
-    const char *stream;          /* the stream or queue that it is going to change, or NULL */
-    enum bus_change_kind change; /* of that */
+struct bus_purpose {             /* Zeroed: the client needs `run` on everything. */
+    bool limited;                /* The client names its subjects and streams later. */
+    const char *stream;          /* The stream or queue to be changed, or NULL. */
+    enum bus_change_kind change; /* The change to `stream`. */
 };
 
-/* The key for the first connection. NULL: the error has been reported, and *ret_status is the exit status. */
+/* Requests the key for the first connection. Returns NULL after reporting an error, with the exit status in
+ * *ret_status. */
 const struct bus *bus_holder_first_key(struct connection *conn, const struct bus_purpose *purpose,
                                        int *ret_status);
-/* Its key, for what it needed last. NULL: there is none now; *ret_refused: nor later, which has been said. */
+/* Requests the key for a reconnect, with the last granted permission. Returns NULL on failure. *ret_refused is set
+ * if the failure is permanent, and has then been reported. */
 const struct bus *bus_holder_key(struct connection *conn, const struct bus_holder *h,
                                  bool *ret_refused);
 
-/* Before it publishes to a subject, also one of JetStream. An exit status; KITH_FAILED has been said. It may wait, and
- * drops messages that come meanwhile. */
+/* Call before publishing to a subject, including JetStream's. Returns an exit status, and has reported any error.
+ * May block, and drops messages that arrive meanwhile. */
 int bus_need_subject(struct bus_link *b, struct bytes subject);
-/* The same for all functions of a request of `kith call many`. */
+/* Likewise for all functions in a request of `kith call many`. */
 int bus_need_calls(struct bus_link *b, const json_t *request);
-/* For what one can do without: whether it would be allowed. It says nothing but that the peer cannot be asked. */
+/* Tests a permission for an optional step. Reports an error only if the daemon cannot be queried. */
 bool bus_may(struct bus_link *b, enum access_right right, struct access_object on);
 
 #endif

@@ -1,4 +1,4 @@
-/* Requests to JetStream, and messages that streams are to keep. */
+/* JetStream API requests, and publishing to streams. */
 #include "addons/bus/nats/bus_link.h"
 #include "addons/bus/server/bus_growing.h"
 #include "lib/base/base64.h"
@@ -7,14 +7,14 @@
 #include <string.h>
 
 #define ATTEMPT_US (2 * KITH_SEC)
-#define LONG_US    (10 * KITH_SEC) /* after which who waits for ever looks for another server */
-#define PAGE       256             /* streams of one answer */
+#define LONG_US    (10 * KITH_SEC) /* In a long wait, reconnect after this much silence. */
+#define PAGE       256             /* Streams per response. */
 #define REFUSED    400
-#define NO_PEERS                                                                                   \
-    10005 /* of JetStream's errors: servers that have just started do not know each other yet */
-#define STORE_FULL    10077 /* of JetStream's errors: "maximum messages exceeded" and the like */
-#define ID_IN_PROCESS 10158 /* likewise: this id is on its way to the other servers */
-#define TOO_MANY      429   /* as of HTTP */
+/* JetStream error codes. NO_PEERS: servers that have just started have not found each other yet. */
+#define NO_PEERS      10005
+#define STORE_FULL    10077 /* "maximum messages exceeded" and similar. */
+#define ID_IN_PROCESS 10158 /* A message with this id is still being replicated. */
+#define TOO_MANY      429   /* HTTP status. */
 #define NO_LEADER     "the message bus is temporarily unavailable: see `kith logs kith-nats`"
 
 /* ---- requests ---- */
@@ -26,7 +26,8 @@ static void refuse(struct bus_refusal *ret, int code, const char *text)
     snprintf(ret->text, sizeof(ret->text), "%s", text ? text : "refused");
 }
 
-/* What 2.10 says of a message whose first copy is only on its way to the other servers, and may never get there. */
+/* nats-server 2.10 reports a duplicate without a sequence number while the first copy is still being replicated,
+ * which may yet fail. */
 static bool is_false_duplicate(const json_t *answer)
 {
     return json_is_true(json_object_get(answer, "duplicate")) &&
@@ -39,7 +40,7 @@ static int code_of(const json_t *error)
     json_int_t which = json_integer_value(json_object_get(error, "err_code"));
     const char *text = json_string_value(json_object_get(error, "description"));
 
-    /* A full stream refuses with the code of servers that have no leader yet, or read their accounts. */
+    /* A full stream uses the same status as servers that have no leader yet or are loading their accounts. */
     if (which == STORE_FULL)
         return REFUSED;
     if (which == NO_PEERS && text && strstr(text, BUS_NO_ROOM))
@@ -64,7 +65,7 @@ json_t *bus_accept(struct bytes text, struct bus_refusal *ret)
     return NULL;
 }
 
-/* One request; a code of BUS_UNAVAILABLE means that it may be asked again. */
+/* Makes one attempt. The code BUS_UNAVAILABLE means that the request may be retried. */
 static json_t *once(struct bus_link *b, struct nats_message m, struct bus_refusal *ret)
 {
     struct nats_frame f;
@@ -83,7 +84,7 @@ static json_t *once(struct bus_link *b, struct nats_message m, struct bus_refusa
 
     if (r == NATS_LATE && !b->end_us && !roams) {
         refuse(ret, BUS_UNAVAILABLE, "it does not answer in time");
-    } else if (r) { /* for who waits long a server that is silent is as one that is gone */
+    } else if (r) { /* When roaming or in a long wait, a timeout counts as a lost connection. */
         refuse(ret, bus_open_again(b) ? 0 : BUS_UNAVAILABLE, "the connection was lost");
     } else if (nats_frame_status(&f)) {
         refuse(ret, (int)nats_frame_status(&f), "nothing subscribes to this subject");
@@ -122,7 +123,8 @@ static json_t *again_and_again(struct bus_link *b, struct nats_message m, struct
 
         if (answer || ret->code != BUS_UNAVAILABLE || (ends && ends(b, m)))
             return answer;
-        if (clock_now_us() >= b->until_us) { /* a stream without a leader takes nothing either */
+        /* A stream without a leader has no responders either. */
+        if (clock_now_us() >= b->until_us) {
             refuse(ret, BUS_UNAVAILABLE, NO_LEADER);
             return NULL;
         }
@@ -194,7 +196,7 @@ int bus_announce(struct bus_link *b, enum bus_change_kind kind, const char *name
     struct bus_change request = {.kind = kind, .name = bytes_str(name)};
     int status = KITH_DONE;
 
-    if (!getenv("KITH_MESSAGES")) /* with a folder of keys there may be no peer */
+    if (!getenv("KITH_MESSAGES")) /* With a directory of credentials there may be no daemon. */
         (void)connection_request(b->conn, WIRE_BUS_CHANGE, &request, WIRE_DONE, &status);
     return status;
 }
@@ -268,7 +270,7 @@ json_t *bus_publish(struct bus_link *b, struct nats_message m, struct bus_refusa
     return again_and_again(b, m, ret, bus_is_for_nobody);
 }
 
-/* One that was not kept at first: there may have been no leader, and the same id twice is one message. */
+/* Retries a message that the batch did not store, perhaps for lack of a leader. Its id prevents a duplicate. */
 static int store_again(struct bus_link *b, struct nats_message m)
 {
     struct bus_refusal refusal;
@@ -277,7 +279,8 @@ static int store_again(struct bus_link *b, struct nats_message m)
     if (!answer && refusal.code && refusal.nobody)
         bus_for_nobody(b, m.subject);
     else if (!answer && refusal.code == BUS_UNAVAILABLE &&
-             !bus_may(b, ACCESS_RIGHT_SEE, authority_all(OBJECT_KIND_STREAM))) /* it cannot look */
+             !bus_may(b, ACCESS_RIGHT_SEE, authority_all(OBJECT_KIND_STREAM)))
+        /* It may not list streams to find the cause. */
         kith_failed(BYTES_FMT " was not accepted: no queue or stream matches it, or the message "
                               "bus is temporarily unavailable",
                     BYTES_ARG(m.subject));
@@ -332,7 +335,7 @@ void bus_trace_write(struct buf *headers, struct traceparent trace)
         buf_printf(headers, "traceparent: %s\r\n", trace.s);
 }
 
-/* Clients that keep headers as Go's HTTP does write it with a capital. */
+/* Clients that canonicalize headers like Go's net/http capitalize the name. */
 struct traceparent bus_trace_read(const struct nats_frame *f)
 {
     struct bytes lines = nats_frame_lines(f->headers);
@@ -356,7 +359,7 @@ static void read_stored(struct bus_stored *ret, const json_t *answer, struct are
     };
 }
 
-/* Not the stream is missing, but a message of it. */
+/* Whether the message is missing, as opposed to the whole stream. */
 static bool is_none(const struct bus_refusal *refusal)
 {
     return refusal->code == 404 && !strstr(refusal->text, "stream");
@@ -386,7 +389,7 @@ int bus_stored_next(struct bus_link *b, struct bus_stored *ret, const char *stre
     if (!answer && is_none(&refusal))
         return BUS_NONE;
     if (!answer && refusal.code == 404 && b->end_us && bus_growth(b).len)
-        return BUS_NONE; /* who waits finds the stream again */
+        return BUS_NONE; /* A waiting reader finds the stream again after the growth. */
     if (!answer && refusal.code)
         kith_failed("%s: %s", stream, refusal.text);
     if (!answer)

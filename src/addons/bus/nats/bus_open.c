@@ -1,4 +1,4 @@
-/* The way to the message bus: who one is there, and at which of its servers. */
+/* Connecting to the message bus: credentials, and the choice of a server. */
 #include "addons/bus/nats/bus_link.h"
 #include "core/pki/keys.h"
 #include "lib/os/file.h"
@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#define REQUEST_MS    15000 /* a new leader takes 4 to 9 s */
+#define REQUEST_MS    15000 /* A leader election takes 4 to 9 s. */
 #define LAST_US       (3 * KITH_SEC)
 #define SOUND_VERSION 2012 /* docs/add-ons/message-bus.md says what older servers lose */
 #define FILE_MAX      65536u
@@ -53,8 +53,8 @@ static int read_folder(struct bus *ret, const char *folder, struct arena *mem)
     return ret->servers_n ? KITH_DONE : kith_failed("%s/messages-servers is empty", folder);
 }
 
-/* $KITH_MESSAGES. A service that has become nobody cannot enter its own folder any more, and goes by what it read there
- * last. The result is valid until the next call. */
+/* Loads the credentials in $KITH_MESSAGES. A service that has dropped root can no longer enter that directory, and
+ * reuses the last values. The result is valid until the next call. */
 static int by_folder(struct bus *ret, const char *folder)
 {
     static struct arena mem;
@@ -70,7 +70,7 @@ static int by_folder(struct bus *ret, const char *folder)
     return status;
 }
 
-/* Without a purpose it is a reconnect: one attempt, which reports nothing. */
+/* Gets the credentials from the daemon. A NULL `purpose` means a reconnect: one attempt, which reports no error. */
 static int by_peer(struct bus *ret, struct connection *conn, const struct bus_purpose *purpose)
 {
     struct get_bus request = {0};
@@ -102,7 +102,7 @@ static bool through_ssh(void *conn, int *ret_fd, const char *host, const char *p
 
 static int connect_as(struct bus_link *b, const struct bus *who, struct buf *why)
 {
-    const char *name = getenv("KITH_MESSAGES_NAME"); /* of the service whose key it is */
+    const char *name = getenv("KITH_MESSAGES_NAME"); /* The service that owns the key. */
     struct bytes servers[BUS_SERVERS_MAX_ITEMS];
 
     for (uint32_t i = 0; i < who->servers_n; i++)
@@ -121,7 +121,7 @@ static int connect_as(struct bus_link *b, const struct bus *who, struct buf *why
     return b->nats ? KITH_DONE : KITH_FAILED;
 }
 
-/* Servers learn of a token's key in a moment. While they do, they may close a connection without a word. */
+/* Servers need a moment to load a token's key. Meanwhile they may close a connection without an error message. */
 static bool is_key_unknown(const char *why)
 {
     return strstr(why, "Authorization Violation") || strstr(why, "has closed the connection");
@@ -177,7 +177,7 @@ int bus_open_to_change(struct bus_link *ret, struct connection *conn, enum bus_c
                         (struct bus_purpose){.stream = name, .change = kind});
 }
 
-/* Each of them once. KITH_DONE also when none answers. */
+/* Tries each server once. Returns KITH_DONE even if none responds; b->nats is then NULL. */
 static int try_servers(struct bus_link *b)
 {
     const char *folder = getenv("KITH_MESSAGES");
@@ -203,7 +203,7 @@ bool bus_open_quietly(struct bus_link *ret, struct connection *conn)
 
     *ret = (struct bus_link){.conn = conn, .roams = true, .holder.is = says && says->holder};
     bus_renew(ret);
-    if (says && says->holder) /* servers learn of a token's key in a moment */
+    if (says && says->holder) /* Retry, because servers need a moment to load a token's key. */
         return says->servers_n &&
                bus_may(ret, ACCESS_RIGHT_SEE, authority_all(OBJECT_KIND_STREAM)) &&
                bus_open_again(ret) == KITH_DONE;
@@ -233,7 +233,7 @@ int bus_open_again(struct bus_link *b)
 
 void bus_renew(struct bus_link *b)
 {
-    /* The last request of who waits gets its answer, too: else a server would seem silent. */
+    /* Leave time for the last request of a wait, or its server would appear unresponsive. */
     kith_time soonest_us = clock_now_us() + LAST_US;
 
     if (b->end_us)

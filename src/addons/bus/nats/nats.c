@@ -16,23 +16,23 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define SERVER_US (5 * KITH_SEC) /* for one of several to answer */
-#define QUIET_US  (2 * KITH_SEC) /* after which a server is asked whether it is there */
+#define SERVER_US (5 * KITH_SEC) /* Timeout for connecting to one server. */
+#define QUIET_US  (2 * KITH_SEC) /* Idle time before a PING. */
 #define PONG_US   (5 * KITH_SEC)
 #define READ_SIZE 65536u
-#define WAIT_MAX  4 /* connections at once */
+#define WAIT_MAX  4 /* Connections in nats_wait(). */
 
 struct nats {
     int fd;
-    gnutls_session_t tls; /* NULL: the server has not said yet that it wants it */
+    gnutls_session_t tls; /* NULL until the server's INFO has been read. */
     gnutls_certificate_credentials_t credentials;
-    struct buf in; /* what came, from `used` on */
+    struct buf in; /* Received bytes; the first `used` are consumed. */
     size_t used;
     struct buf out, why;
     struct nats_inbox inbox;
     uint64_t requests;
-    bool bears;      /* nats_bear_refusals() */
-    unsigned others; /* subscriptions beside that to the inbox */
+    bool bears;
+    unsigned others; /* Not counting the inbox. */
     struct nats_server server;
     kith_time heard_us, pinged_us;
 };
@@ -67,7 +67,8 @@ static int await(const struct nats *n, short events, kith_time until_us)
     return 0;
 }
 
-/* 0: `result` bytes went through; -1: again. Else NATS_LATE or NATS_LOST. */
+/* Classifies the result of a read or write, and waits if it would block. Returns 0 if bytes were transferred, -1 to
+ * retry, NATS_TIMEOUT or NATS_LOST. */
 static int outcome(struct nats *n, ssize_t result, short events, kith_time until_us)
 {
     if (n->tls ? result == GNUTLS_E_AGAIN || result == GNUTLS_E_INTERRUPTED
@@ -85,7 +86,7 @@ static int outcome(struct nats *n, ssize_t result, short events, kith_time until
     return lost(n, "", of_tls ? gnutls_strerror((int)result) : strerror(errno));
 }
 
-/* What could not go out stays, so that it goes on where it was. */
+/* Unsent bytes stay in the buffer for the next call. */
 static int write_all(struct nats *n, kith_time until_us)
 {
     size_t at = 0;
@@ -100,7 +101,7 @@ static int write_all(struct nats *n, kith_time until_us)
         r = outcome(n, sent, POLLOUT, until_us);
         at += r == 0 ? (size_t)sent : 0;
     }
-    if (at < n->out.len) /* of an empty buffer there is no memory */
+    if (at < n->out.len) /* An empty buffer may have a NULL pointer. */
         memmove(n->out.data, n->out.data + at, n->out.len - at);
     n->out.len -= at;
     return r > 0 ? r : 0;
@@ -126,7 +127,7 @@ static int read_more(struct nats *n, kith_time until_us)
 
 /* ---- frames ---- */
 
-/* Drops what was read before; frames point there until then. */
+/* Discards the consumed input, which invalidates the last frame. */
 static void forget_used(struct nats *n)
 {
     if (!n->used)
@@ -150,7 +151,7 @@ static int next_frame(struct nats *n, struct nats_frame *ret, kith_time until_us
         }
         if (r == NATS_BAD)
             return lost(n, "it does not speak NATS's protocol", "");
-        r = write_all(n, until_us); /* whoever waits has said all */
+        r = write_all(n, until_us); /* Flush before waiting. */
         if (r == 0)
             r = read_more(n, until_us);
         if (r)
@@ -163,7 +164,7 @@ void nats_bear_refusals(struct nats *n)
     n->bears = true;
 }
 
-/* The next frame that is for the caller: PING is answered, what is refused is an error. */
+/* Returns the next message or PONG. Responds to PING, and turns -ERR into NATS_LOST. */
 static int next(struct nats *n, struct nats_frame *ret, kith_time until_us)
 {
     for (;;) {
@@ -338,7 +339,7 @@ int nats_request_all(struct nats *n, const struct nats_message *m, size_t count,
     for (size_t left = count; r == 0 && left;) {
         r = nats_next(n, &f, until_us);
         if (r || !nats_token(n, &f, &token) || token < first || token - first >= count)
-            continue; /* late, for an earlier request */
+            continue; /* Such as a late reply to an earlier request. */
         take(arg, token - first, &f);
         left--;
     }
@@ -361,7 +362,7 @@ static int connect_to(struct nats *n, const struct nats_config *c, const char *h
     return 0;
 }
 
-/* Servers are known by the cluster's authority and the address that they are reached at. */
+/* Verifies the server's certificate against the cluster's CA and the address in `host`. */
 static int encrypt(struct nats *n, const char *host, struct bytes authority, kith_time until_us)
 {
     gnutls_datum_t pem = {(unsigned char *)(uintptr_t)authority.data, (unsigned)authority.len};
@@ -387,7 +388,7 @@ static int encrypt(struct nats *n, const char *host, struct bytes authority, kit
     return r < 0 ? lost(n, "no encrypted connection: ", gnutls_strerror(r)) : 0;
 }
 
-/* What INFO says: a copy of the nonce that is to be signed goes to *nonce. */
+/* Parses INFO, and copies the nonce to be signed into *nonce. */
 static int read_info(struct nats *n, struct buf *nonce, struct bytes text)
 {
     json_t *info = json_loadb((const char *)text.data, text.len, 0, NULL);
@@ -405,7 +406,7 @@ static int read_info(struct nats *n, struct buf *nonce, struct bytes text)
     return info ? 0 : lost(n, "its INFO message is not JSON", "");
 }
 
-/* An nkey is shown by signing what the server drew for this connection. */
+/* Authenticates with the nkey by signing the server's nonce. */
 static int introduce(struct nats *n, struct bytes key, struct bytes nonce)
 {
     uint8_t signature[KEYS_SIGNATURE_BYTES];
@@ -441,7 +442,7 @@ static int greet(struct nats *n, const struct nats_config *c, const char *host, 
         r = read_info(n, &nonce, f.text);
     if (r == 0) {
         forget_used(n);
-        /* What came in the clear behind INFO is nobody's word. */
+        /* Plaintext after INFO is unauthenticated. */
         r = n->in.len ? lost(n, "it sent data before the TLS handshake", "")
                       : encrypt(n, host, c->authority, until_us);
     }
@@ -450,7 +451,7 @@ static int greet(struct nats *n, const struct nats_config *c, const char *host, 
     if (r == 0)
         r = write_all(n, until_us);
     if (r == 0)
-        r = next(n, &f, until_us); /* PONG, or that the key is not known */
+        r = next(n, &f, until_us); /* PONG, or an authorization error. */
     buf_deinit(&nonce);
     return r == NATS_LATE ? lost(n, "it does not answer in time", "") : r;
 }

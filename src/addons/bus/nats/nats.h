@@ -18,80 +18,81 @@ struct nats;
 enum { NATS_LATE = 3, NATS_LOST = 4 };
 
 struct nats_config {             /* borrowed by nats_open() */
-    const struct bytes *servers; /* tls://ADDR:PORT; the first that answers */
+    const struct bytes *servers; /* tls://ADDR:PORT, tried in order. */
     size_t servers_n;
     struct bytes key;       /* an nkey's seed */
-    struct bytes authority; /* PEM */
+    struct bytes authority; /* The CA certificate, in PEM. */
     /* Optional. Connects through a tunnel, or returns false for a direct connection. *ret_fd is -1 on failure. */
     bool (*tunnel)(void *user, int *ret_fd, const char *host, const char *port);
     void *tunnel_user;
-    struct bytes name; /* answers come to _INBOX.NAME.> */
+    struct bytes name; /* Replies arrive at _INBOX.NAME.> */
 };
 
-/* NULL: *why says what is wrong. */
+/* Returns NULL with the reason in *why. */
 struct nats *nats_open(const struct nats_config *c, kith_time until_us, struct buf *why);
-void nats_close(struct nats *n); /* may be given NULL */
+void nats_close(struct nats *n); /* Accepts NULL. */
 const char *nats_why(struct nats *n);
 
 struct nats_server {
     bool clustered;       /* there are several servers */
-    unsigned version;     /* 2009: 2.9 */
-    uint64_t payload_max; /* bytes of a message */
+    unsigned version;     /* major * 1000 + minor */
+    uint64_t payload_max; /* Maximum message size in bytes. */
 };
 const struct nats_server *nats_server(const struct nats *n);
 
-/* After a restart or a cut a server of 2.9 may number messages otherwise than the others do. */
+/* After a restart or a partition, a 2.9 server may number messages differently from the other replicas. */
 static inline bool nats_copies_agree(const struct nats_server *s)
 {
     return !s->clustered || s->version >= 2010;
 }
 
-/* A subject of this connection's own, for what nats_next() is to get; and the answer to what came there. */
+/* nats_chunks() returns a subject in this connection's inbox, for messages that nats_next() should receive.
+ * nats_reply_empty() acknowledges such a message. */
 const char *nats_chunks(const struct nats *n);
 int nats_answer(struct nats *n, const struct nats_frame *f, kith_time until_us);
 
-/* Many on their way at once: a message that goes out with the next nats_next(), whose answer is known by its token.
- * 0: none is wanted. Tokens are the caller's, who sends no other requests meanwhile. */
+/* Pipelining: queues a message for the next nats_next(). Its reply is identified by `token`; 0 requests no reply.
+ * The caller chooses the tokens, and must not make other requests meanwhile. */
 void nats_post(struct nats *n, struct nats_message m, uint64_t token);
-bool nats_token(const struct nats *n, const struct nats_frame *f,
-                uint64_t *ret); /* false: it is no answer */
+/* Returns false if the frame is not a reply. */
+bool nats_token(const struct nats *n, const struct nats_frame *f, uint64_t *ret);
 
-/* The next message that comes to any name below the inbox. */
+/* Returns the next message of the inbox or of any subscription. */
 int nats_next(struct nats *n, struct nats_frame *ret, kith_time until_us);
 
-/* Also to hear of a subject; of those in a queue group one gets each message. Goes out with the next nats_next(), as
- * does what is said to somebody else's subject, of which nothing comes back. */
+/* Subscribes to a subject. Within a queue group, one subscriber gets each message. Like nats_publish(), this only
+ * queues the command for the next nats_next(). */
 void nats_subscribe(struct nats *n, const char *subject, const char *queue);
-void nats_unsubscribe(struct nats *n); /* from all of these */
+void nats_unsubscribe(struct nats *n); /* Cancels all subscriptions except the inbox. */
 void nats_say(struct nats *n, struct nats_message m);
 
-/* From now on a message that the server does not let it publish is lost, and not the connection. */
+/* From now on a denied publish only drops that message, and does not fail the connection. */
 void nats_bear_refusals(struct nats *n);
 
-/* Sends what was posted, and waits for nothing. */
+/* Sends the queued output, without waiting for replies. */
 int nats_flush(struct nats *n, kith_time until_us);
 
 /* Waits until the server has read all that was posted. Only for a connection that expects no message yet. */
 int nats_ping(struct nats *n, kith_time until_us);
 
-/* A server that hangs closes nothing, and its kernel answers for it. To be called about once a second, when nats_next()
- * has been late: NATS_LATE; NATS_LOST: it was asked whether it is there, and has said nothing for some seconds. */
+/* Detects a hung server, whose kernel keeps the TCP connection alive. Call it about once a second, after nats_next()
+ * timed out. Returns NATS_LOST if a PING got no response for several seconds, and otherwise NATS_TIMEOUT. */
 int nats_watch(struct nats *n);
 
-/* For who waits for other things, too, once nats_next() is late. */
+/* For the caller's own poll(), after nats_next() timed out. */
 struct pollfd nats_poll(const struct nats *n);
 
-/* Until one of several connections has something to do: nats_next() with the time 0 does it, or is late. */
+/* Waits until one of the connections is ready. Then call nats_next() with deadline 0 on each. */
 int nats_wait(struct nats *const *all, size_t count, kith_time until_us);
 
-/* Publishes and waits for the answer to this; others that come meanwhile are dropped. */
+/* Publishes and waits for the reply. Other messages that arrive meanwhile are dropped. */
 int nats_request(struct nats *n, struct nats_message m, struct nats_frame *ret, kith_time until_us);
 
-/* The same for a request by which a consumer hands out a message: that comes under its own subject. */
+/* As nats_request(), for a pull from a consumer, whose message arrives under its original subject. */
 int nats_pull(struct nats *n, struct nats_message m, struct nats_frame *ret, kith_time until_us);
 
-/* Several at once, which takes little longer than one: `take` gets the answer to each, in the order in which they come.
- * Replies in `m` are not used. */
+/* Pipelines several requests, which takes little longer than one. `on_reply` gets each reply in order of arrival.
+ * The reply subjects in `m` are ignored. */
 int nats_request_all(struct nats *n, const struct nats_message *m, size_t count,
                      void (*take)(void *arg, size_t i, const struct nats_frame *f), void *arg,
                      kith_time until_us);

@@ -35,7 +35,7 @@ struct bytes nats_inbox_reply(struct nats_inbox *in, uint64_t token, struct byte
         snprintf(in->reply, sizeof(in->reply), "%s.%llu", in->name, (unsigned long long)token);
     char sealed[SEAL_SIZE];
 
-    if (function.len && function.len <= FUNCTION_MAX) { /* no service has a longer one */
+    if (function.len && function.len <= FUNCTION_MAX) { /* No service's function name is longer. */
         seal(sealed, in, token, function);
         snprintf(in->reply + len, sizeof(in->reply) - (size_t)len, ".%s." BYTES_FMT, sealed,
                  BYTES_ARG(function));

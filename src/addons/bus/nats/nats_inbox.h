@@ -16,9 +16,10 @@ struct nats_inbox {
 };
 
 void nats_inbox_init(struct nats_inbox *in, struct bytes user);
-/* `function`: empty for what is no call. Valid until the next one is asked for. */
+/* Returns the reply subject for a token, valid until the next call. `function` is empty unless the request is an RPC
+ * call. */
 struct bytes nats_inbox_reply(struct nats_inbox *in, uint64_t token, struct bytes function);
-/* False: it is no subject that nats_inbox_reply() gave. */
+/* Extracts the token. Returns false if the subject did not come from nats_inbox_reply(). */
 bool nats_inbox_token(const struct nats_inbox *in, struct bytes subject, uint64_t *ret);
 
 #endif

@@ -3,16 +3,18 @@
 /* The TCP connection to a server of the message bus. */
 #include "lib/base/bytes.h"
 
-#define NATS_SILENT_S 8 /* after which the host at the other end is gone */
+#define NATS_SILENT_S 8 /* The remote host counts as dead after this much silence. */
 
-/* "tls://ADDR:PORT" or "ADDR:PORT", an IPv6 address in brackets: its parts, both in `host`. False: it is none. */
+/* Splits "tls://ADDR:PORT" or "ADDR:PORT", with an IPv6 address in brackets. Both parts are stored in `host`.
+ * Returns false if the text is invalid. */
 bool nats_socket_address(struct bytes server, char *host, size_t size, const char **port);
 
-/* NULL, or why it failed. *ret_fd does not block, and is the caller's to close in both cases, unless it is -1. */
+/* Returns NULL, or an error message. *ret_fd is non-blocking, and the caller must close it in both cases, unless it
+ * is -1. */
 const char *nats_socket_connect(int *ret_fd, const char *host, const char *port, int64_t within_ms);
 
-/* Nothing waits to be sent. And since a host that is gone closes nothing, the kernel asks it whenever the connection is
- * idle, and gives it up when it has been silent for so long. */
+/* Sets TCP_NODELAY. Also enables keepalives with a timeout of silent_s, because a dead host does not close its
+ * connections. */
 void nats_socket_prepare(int fd, int silent_s);
 
 #endif

@@ -1,4 +1,4 @@
-/* Dead letters: what they need, and how people bring them back. bus_move.c moves them. */
+/* Dead letters: their streams and helper service, and requeueing by users. bus_move.c moves them. */
 #include "addons/bus/queues/bus_streams.h"
 #include "addons/bus/queues/bus_sweep.h"
 #include "addons/bus/rules/daemon/bus_rule.h"
@@ -7,13 +7,14 @@
 #include <stdio.h>
 #include <string.h>
 
-#define DEADLINE_NS INT64_C(30000000000) /* after which comes again what was not acknowledged */
-/* A move that a full disk interrupts is done again after more than the two minutes for which ids are usually known. */
+#define DEADLINE_NS INT64_C(30000000000) /* Unacknowledged messages are redelivered after this. */
+/* Deduplication window. A move that a full disk interrupts may be repeated after more than the default of two
+ * minutes. */
 #define DEAD_IDS_NS INT64_C(600000000000)
-#define AT_ONCE_US  (30 * KITH_SEC) /* work that fails sooner has not come to run */
+#define AT_ONCE_US  (30 * KITH_SEC) /* A failure within this time counts as a failed start. */
 #define AT_ONCE_MAX 10
 
-/* ---- what it needs ---- */
+/* ---- streams and services ---- */
 
 static int create(struct bus_link *b, const char *name, const char *subject, const char *retention)
 {
@@ -35,7 +36,7 @@ static int create(struct bus_link *b, const char *name, const char *subject, con
     return bus_do(b, "STREAM.CREATE", name, config);
 }
 
-/* Any number of messages may wait there for their time. */
+/* No limit on unacknowledged messages, because delayed messages wait in that state. */
 static int add_workers(struct bus_link *b, const char *stream)
 {
     char what[160];
@@ -96,7 +97,7 @@ int bus_run_own(struct connection *conn, struct service_spec *spec, struct bytes
     static const uint32_t backoff_ms[] = {1000, 2000, 5000};
     int status;
 
-    argv[0] = bytes_str("kith-bus"); /* each host finds it beside its own kith-run */
+    argv[0] = bytes_str("kith-bus"); /* Each host finds the program next to its kith-run. */
     spec->count = 1;
     spec->argv = argv;
     spec->argv_n = argv_n;
@@ -124,7 +125,7 @@ static int apply_service(struct connection *conn, const char *name, const char *
 
     struct service_spec spec = {.name = bytes_str(name), .env = env, .env_n = 1};
 
-    spec.stop.grace_ms = BUS_USUAL_MS + 10000; /* rules wait for the calls that are out */
+    spec.stop.grace_ms = BUS_USUAL_MS + 10000; /* Rules wait for their calls in flight. */
     return bus_run_own(conn, &spec, argv, 3);
 }
 
@@ -149,7 +150,7 @@ int bus_dead_prepare(struct bus_link *b)
     return status ? status : bus_helper_apply(b->conn, BUS_HELPER, "queue");
 }
 
-/* Until a connection is lost. */
+/* Runs until a connection is lost. */
 static int move_and_sweep(struct bus_link *links, unsigned turn)
 {
     struct nats *all[BUS_LINKS];
@@ -187,7 +188,7 @@ int bus_serve(struct connection *conn)
     return bus_work_roaming(conn, serve);
 }
 
-/* ---- what people do with them ---- */
+/* ---- counting and requeueing ---- */
 
 uint64_t bus_dead_count_of(struct bus_link *b, const char *filter)
 {
@@ -212,7 +213,7 @@ uint64_t bus_dead_count(struct bus_link *b, const char *queue)
     return bus_dead_count_of(b, filter);
 }
 
-/* One that is gone already is refused, which is as good. */
+/* Deleting a message that is already gone is refused, which is harmless. */
 static void take_any(void *batch, size_t i, const struct nats_frame *f)
 {
     (void)batch;
@@ -224,10 +225,10 @@ struct retry {
     struct arena mem;
     struct bus_letter letters[BUS_TOGETHER];
     struct nats_message removals[BUS_TOGETHER];
-    uint64_t seq; /* from here on they have not been looked at */
+    uint64_t seq; /* The next sequence number to read. */
 };
 
-/* The next dead letters, as they were: KITH_DONE and how many. */
+/* Reads up to `max` dead letters and restores their original subjects. *ret is their number. */
 static int find_dead(struct bus_link *b, struct retry *t, const char *queue, size_t most,
                      size_t *ret)
 {
@@ -269,7 +270,7 @@ static int find_dead(struct bus_link *b, struct retry *t, const char *queue, siz
     return r == BUS_WRONG ? KITH_FAILED : KITH_DONE;
 }
 
-/* First they are in their queue again, then the dead lose them: those that were taken, also where others were not. */
+/* Republishes the messages first, and then deletes the dead letters that were stored, even if others failed. */
 static int move_back(struct bus_link *b, struct retry *t, size_t n, uint64_t *done)
 {
     int status = bus_store(b, t->letters, n);
@@ -290,8 +291,8 @@ static int move_back(struct bus_link *b, struct retry *t, size_t n, uint64_t *do
 
 static int retry_all(struct bus_link *b, struct retry *t, const char *queue, uint64_t *done)
 {
-    uint64_t left =
-        bus_dead_count(b, queue); /* those that die again meanwhile wait for the next time */
+    /* A fixed count, so that messages that fail again are not retried in a loop. */
+    uint64_t left = bus_dead_count(b, queue);
     size_t n = 1;
     int status = KITH_DONE;
 
@@ -306,7 +307,7 @@ static int retry_all(struct bus_link *b, struct retry *t, const char *queue, uin
     return status;
 }
 
-/* Of a name without dead letters: it may be mistyped. Those of rules go by a name that is no stream's. */
+/* A name without dead letters may be mistyped. The dead letters of rules use a name that is not a stream. */
 static int check_known(struct bus_link *b, const char *name)
 {
     char what[160];

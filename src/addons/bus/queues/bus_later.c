@@ -1,9 +1,10 @@
 /*
- * Delays: what is published to later.SUBJECT with the header `Later-After: 10m` comes to SUBJECT then. The stream
- * BUS_LATER keeps it, and its servers the time: a message that is not due is refused until it is. So nothing is held
- * here, and whoever goes on after a crash does the same.
+ * Delayed messages: a message to later.SUBJECT with the header `Later-After: 10m` is forwarded to SUBJECT after that
+ * time. The stream BUS_LATER stores it, and the servers keep the timer: a message that is not due gets a NAK with the
+ * remaining delay. So this process holds no state that a crash could lose.
  *
- * One that nothing takes, since its queue is full or gone, is tried for some minutes; then it is a dead letter.
+ * If the target queue is full or missing, forwarding is retried for several minutes. Then the message becomes a dead
+ * letter.
  */
 #include "addons/bus/queues/bus_later.h"
 
@@ -30,7 +31,7 @@ static void refuse(struct later *t, struct bytes ack, int64_t delay_ns)
     answer(t, ack, text);
 }
 
-/* False: its header is no time. Without one it is due at once. */
+/* Returns false if the header is not a duration. Without the header, the delay is 0. */
 static bool read_delay(int64_t *ret_us, struct bytes headers)
 {
     struct bytes after = nats_frame_header(headers, "Later-After");
@@ -39,7 +40,7 @@ static bool read_delay(int64_t *ret_us, struct bytes headers)
     return !after.len || units_duration_us(after, ret_us) == 0;
 }
 
-/* `dead`: why it is a dead letter; NULL: it is none. */
+/* Forwards the message to its subject or, if `dead` gives a reason, to the dead letters. */
 static void pass_on(struct later *t, const struct nats_frame *f, const char *dead)
 {
     size_t at = 0, out = sizeof(OUT) - 1;
@@ -68,7 +69,7 @@ static void pass_on(struct later *t, const struct nats_frame *f, const char *dea
     buf_deinit(&to);
 }
 
-/* Whether a stream has it now. */
+/* Acknowledges the original if a stream stored the forwarded message, and otherwise schedules a retry. */
 static void take_answer(struct later *t, uint64_t token, const struct nats_frame *f)
 {
     struct later_place *place = &t->places[token % LATER_PLACES];

@@ -11,17 +11,17 @@
 
 struct later {
     struct nats *link;
-    struct later_place { /* of a message that was passed on, until that is acknowledged */
+    struct later_place { /* A forwarded message that awaits its acknowledgement. */
         uint64_t token;
         char ack[300];
     } places[LATER_PLACES];
     size_t n;
-    uint64_t rounds; /* makes tokens new */
+    uint64_t rounds; /* Counter that makes tokens unique. */
     struct bus_pull pull;
 };
 
-void later_ask(struct later *t); /* for more, if there is room */
+void later_ask(struct later *t); /* Pulls more messages if there is capacity. */
 void later_take(struct later *t, const struct nats_frame *f);
-void later_forget(struct later *t); /* no answers come any more */
+void later_forget(struct later *t); /* Discards the work in flight, after a lost connection. */
 
 #endif

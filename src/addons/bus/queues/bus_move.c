@@ -1,14 +1,14 @@
 /*
- * Moves dead letters: messages that a consumer handed out as often as it may, and that nobody acknowledged. Servers say
- * so once (an advisory), and a stream keeps what they say, BUS_ADVISORIES, so that none is missed while nobody moves
- * them.
+ * Moves dead letters: messages that used up their delivery attempts without being acknowledged. A server announces each
+ * once, in an advisory. The stream BUS_ADVISORIES stores the advisories, so that none is missed while this service is
+ * down.
  *
- * Each is copied to BUS_DEAD first, by an id that follows from where it was, then removed from its queue, then the
- * advisory is acknowledged. Whoever goes on after a crash does a part of it again, and to no effect. Many are on their
- * way at once, each at its own step, because a copy waits for the disk: its server does nothing else for a connection
- * meanwhile, so copies have one of their own.
+ * A dead letter is first copied to BUS_DEAD, with an id derived from its origin. Then it is removed from its queue, and
+ * finally the advisory is acknowledged. The steps are idempotent, so they can be repeated after a crash. Many letters
+ * are in flight, each at its own step, because a copy waits for the disk. A server processes nothing else on that
+ * connection meanwhile, so copies have their own connection.
  *
- * What is refused, or gets no answer, is let go of: its advisory comes again after half a minute.
+ * A letter whose request is refused or times out is abandoned: its advisory is redelivered after 30 s.
  */
 #include "addons/bus/queues/bus_later.h"
 
@@ -17,58 +17,58 @@
 #include <string.h>
 #include <time.h>
 
-#define LETTERS 1024 /* on their way at once */
-#define PULL    256  /* advisories asked for at once; as many places are free then */
-#define MANY                                                                                       \
-    32 /* with so many on their way answers are let gather: each by itself costs both sides more */
+#define LETTERS 1024 /* Dead letters in flight. */
+#define PULL    256  /* Advisories per pull, which needs as many free entries. */
+/* With this many letters in flight, sleep briefly so that responses accumulate: handling them one by one costs both
+ * sides more. */
+#define MANY        32
 #define REST_NS     2000000
-#define ANSWER_S    15 /* for any answer */
+#define ANSWER_S    15
 #define PULL_LATE_S 5
-#define HEADERS_MAX 1024 /* bytes that a dead letter has more */
+#define HEADERS_MAX 1024 /* Upper bound of the header bytes added to a dead letter. */
 #define TEXT_MAX    300
-/* What may be on its way at once: a server drops a client that is 64 MB behind, and sends a message in base64. */
+/* Bytes in flight. A server drops a client that is 64 MB behind, and sends stored messages in base64. */
 #define BYTES_MAX (32u << 20)
-#define LOOK_US   KITH_SEC       /* whether an answer is overdue */
-#define END_US    (3 * KITH_SEC) /* for what is on its way when it is told to end */
+#define LOOK_US   KITH_SEC       /* Interval of the timeout checks. */
+#define END_US    (3 * KITH_SEC) /* Time to finish the work in flight after SIGTERM. */
 #define KINDS     64
-#define KIND_US   (10 * KITH_SEC) /* for which is remembered what a stream is */
+#define KIND_US   (10 * KITH_SEC)
 
 enum step { FREE, WAITS, GETS, SEEKS, COPIES, LOOKS, REMOVES };
 
 struct letter {
     enum step step;
-    uint64_t token; /* of the answer it waits for */
+    uint64_t token; /* Identifies the pending response. */
     uint64_t seq, tries;
-    size_t bytes; /* of its copy */
+    size_t bytes; /* Size of the copy in flight. */
     char stream[TEXT_MAX], consumer[TEXT_MAX];
-    char ack[TEXT_MAX]; /* what its advisory is acknowledged to */
+    char ack[TEXT_MAX]; /* Subject for acknowledging the advisory. */
 };
 
 struct kind {
     char stream[TEXT_MAX];
     kith_time until_us;
     bool queue;
-    bool
-        direct; /* any of its servers hands out a message; else such a request is not even refused */
+    bool direct; /* Direct get is usable. Without it, such a request gets no response at all. */
 };
 
 enum { ASKS, STORES, DELAYS };
 
 struct mover {
     struct nats *const *links;
-    struct arena mem; /* of one answer */
+    struct arena mem; /* Reset after each response. */
     struct letter letters[LETTERS];
-    size_t waiting[LETTERS], waiting_from, waiting_n; /* until they may be asked for: a ring */
-    size_t n;                                         /* letters that are not FREE */
-    size_t gets, bytes;                               /* on their way */
-    uint64_t rounds;                                  /* makes tokens new */
+    size_t waiting[LETTERS], waiting_from, waiting_n; /* Ring buffer of letters to fetch. */
+    size_t n;                                         /* Letters that are not STEP_FREE. */
+    size_t gets, bytes;                               /* Fetches, and bytes of copies, in flight. */
+    uint64_t rounds;                                  /* Counter that makes tokens unique. */
     struct bus_pull pull;
     struct kind kinds[KINDS];
     size_t kinds_at;
     struct later later;
     kith_time left_us; /* when bus_move() returned last */
-    kith_time
-        heard_us[BUS_LINKS]; /* when it last got on: ASKS for dead letters, DELAYS for the others */
+    /* Last progress: at LINK_REQUESTS for dead letters, at LINK_DELAYS for delayed messages. */
+    kith_time heard_us[BUS_LINKS];
 };
 
 static volatile sig_atomic_t ends;
@@ -86,7 +86,7 @@ static void let_go(struct mover *t, struct letter *l)
     t->n--;
 }
 
-/* Nothing is left to do: its advisory need not come again. */
+/* Acknowledges the advisory, so that it is not redelivered. */
 static void finish(struct mover *t, struct letter *l)
 {
     nats_post(t->links[ASKS],
@@ -104,10 +104,10 @@ static struct kind *find_kind(struct mover *t, const char *stream)
     return NULL;
 }
 
-/* ---- the message ---- */
+/* ---- fetching and copying ---- */
 
-/* GETS: by the quick way, where a server answers with the message as it is. It may be one that is behind: then the
- * leader is asked (SEEKS), which costs it twice as much as all the rest. */
+/* STEP_DIRECT_GET is the fast path, in which any replica returns the raw message. If that replica lags,
+ * STEP_LEADER_GET follows, which costs the leader twice as much as all other steps together. */
 static void get(struct mover *t, struct letter *l, enum step step)
 {
     const char *way = step == GETS ? "DIRECT.GET" : "STREAM.MSG.GET";
@@ -146,7 +146,7 @@ static void copy(struct mover *t, struct letter *l, const struct bus_stored *m)
         return;
     }
     bus_headers_copy(&headers, m->headers);
-    /* With its time: a queue that was removed and made anew counts from one again. */
+    /* The id includes the time, because a recreated queue restarts its sequence numbers. */
     buf_printf(&headers,
                "Nats-Msg-Id: %s/%s/%llu/" BYTES_FMT "\r\n"
                "Dead-Subject: " BYTES_FMT "\r\n"
@@ -181,16 +181,17 @@ static void take_message(struct mover *t, struct letter *l, const struct nats_fr
     t->gets--;
     if (r == BUS_WRONG)
         let_go(t, l);
-    else if (r == BUS_NONE) /* it was moved before, or somebody has removed it */
+    else if (r == BUS_NONE) /* Already moved, or deleted. */
         finish(t, l);
     else
         copy(t, l, &m);
 }
 
-/* ---- where it was ---- */
+/* ---- removing the original ---- */
 
-/* It is acknowledged as if by a worker. Deleted by its number it would stay in its consumer's store as taken. The next
- * leader (nats-server 2.10) would then mend that store from its memory, and forget letters not yet moved. */
+/* Acknowledges the message as a worker would. If it were deleted by sequence number, the consumer's store would
+ * still list it as in flight. The next leader (nats-server 2.10) would then repair that store from memory, and lose
+ * track of letters not yet moved. */
 static void remove_it(struct mover *t, struct letter *l)
 {
     const char *to = arena_printf(&t->mem, "$JS.ACK.%s.%s.%llu.%llu.%lld.0.0", l->stream,
@@ -201,7 +202,7 @@ static void remove_it(struct mover *t, struct letter *l)
          (struct nats_message){.subject = bytes_str(to), .payload = bytes_str("+ACK")});
 }
 
-/* Of a queue a message goes once it is dead; of a stream others may still read it. */
+/* A dead message is removed from a queue. It stays in a stream, where other consumers may still read it. */
 static void remove_original(struct mover *t, struct letter *l)
 {
     const struct kind *kind = find_kind(t, l->stream);
@@ -232,7 +233,7 @@ static void take_kind(struct mover *t, struct letter *l, json_t *info)
     remove_original(t, l);
 }
 
-/* ---- answers ---- */
+/* ---- responses ---- */
 
 static void take_answer(struct mover *t, struct letter *l, const struct nats_frame *f)
 {
@@ -242,7 +243,7 @@ static void take_answer(struct mover *t, struct letter *l, const struct nats_fra
         take_message(t, l, f);
         return;
     }
-    if (l->step == REMOVES) { /* its consumer answers with nothing */
+    if (l->step == REMOVES) { /* Success is an empty reply. */
         if (nats_frame_status(f))
             let_go(t, l);
         else
@@ -253,7 +254,7 @@ static void take_answer(struct mover *t, struct letter *l, const struct nats_fra
 
     if (l->step == LOOKS) {
         take_kind(t, l, says);
-    } else { /* COPIES */
+    } else { /* STEP_COPY */
         t->bytes -= l->bytes;
         if (says)
             remove_original(t, l);
@@ -286,12 +287,12 @@ static void take_advisory(struct mover *t, const struct nats_frame *f)
         l->step = WAITS;
         t->waiting[(t->waiting_from + t->waiting_n++) % LETTERS] = at;
     } else {
-        finish(t, l); /* it speaks of no message */
+        finish(t, l); /* The advisory identifies no message. */
     }
     json_decref(says);
 }
 
-/* ---- more of them ---- */
+/* ---- pulling and the main loop ---- */
 
 void bus_pull_ask(struct bus_pull *p, struct nats *n, const char *stream, size_t batch,
                   uint64_t token)
@@ -356,7 +357,7 @@ static void take(struct mover *t, size_t link, const struct nats_frame *f)
     }
 }
 
-/* A server is gone, and with it what it was asked. */
+/* Discards all work in flight after a server was lost. */
 static void forget(struct mover *t)
 {
     for (size_t i = 0; i < LETTERS; i++)
@@ -367,13 +368,13 @@ static void forget(struct mover *t)
     later_forget(&t->later);
 }
 
-/* That there are no more messages does not count while others wait for their answers. */
+/* A "no more messages" status is not progress while other requests await responses. */
 static bool is_progress(const struct mover *t, size_t link, const struct nats_frame *f)
 {
     return !nats_frame_status(f) || !(link == DELAYS ? t->later.n : t->n);
 }
 
-/* All that came, then waits for more. */
+/* Handles all received frames, or waits if there were none. */
 static int turn(struct mover *t, kith_time until_us)
 {
     struct nats_frame f;
@@ -396,7 +397,8 @@ static int turn(struct mover *t, kith_time until_us)
     return any ? 0 : nats_wait(t->links, BUS_LINKS, until_us);
 }
 
-/* Either part has waited in vain. Each has a clock of its own: one may go on while the other's leader is gone. */
+/* Whether dead letters or delayed messages have timed out. They have separate timers, because one stream may work
+ * while the other has no leader. */
 static bool is_stuck(const struct mover *t)
 {
     kith_time since_us = clock_now_us() - ANSWER_S * KITH_SEC;
@@ -412,8 +414,8 @@ static void note_end(int number)
     ends = true;
 }
 
-/* What is half done would be done again by the next one, who may find the ids forgotten: after a long stop, or once the
- * bus has grown. */
+/* Finishes the work in flight before exiting. The next process would repeat it, possibly after the deduplication ids
+ * are gone: after a long stop, or once the bus has grown. */
 static void end(struct mover *t, bool well)
 {
     kith_time until_us = clock_now_us() + END_US;
@@ -430,7 +432,7 @@ bool bus_move(struct nats *const *links, kith_time until_us)
     static struct mover t; /* too large for the stack */
     bool well = true;
 
-    for (size_t i = 0; i < BUS_LINKS; i++) /* servers were not silent while nobody listened */
+    for (size_t i = 0; i < BUS_LINKS; i++) /* Time between calls does not count as silence. */
         t.heard_us[i] = t.links ? t.heard_us[i] + (clock_now_us() - t.left_us) : clock_now_us();
     t.links = links;
     t.later.link = links[DELAYS];

@@ -7,27 +7,27 @@
 #include <stdio.h>
 #include <string.h>
 
-#define AHEAD    16 /* messages asked for at once: a server drops a client that is 64 MB behind */
-#define IN_A_ROW 3  /* after so many more are expected */
+#define AHEAD    16 /* Messages per read-ahead; a server drops a client that is 64 MB behind. */
+#define IN_A_ROW 3  /* Consecutive messages after which read-ahead starts. */
 #define AHEAD_US (2 * KITH_SEC)
 
 struct ahead {
     struct arena mem;
-    struct bus_stored messages[AHEAD]; /* seq 0: it did not come */
+    struct bus_stored messages[AHEAD]; /* `seq` is 0 if the message did not arrive. */
     size_t at;
 };
 
 struct receiver {
     struct bus_link *b;
     const struct bus_receiving *order;
-    uint64_t left;     /* of the count */
-    uint64_t seq;      /* the next that is looked at */
+    uint64_t left;     /* Remainder of the count. */
+    uint64_t seq;      /* The next sequence number to read. */
     bool ranked;       /* the queue has priorities */
-    uint64_t in_a_row; /* messages that were there at once, and without a gap */
+    uint64_t in_a_row; /* Consecutive messages that were available immediately. */
     struct ahead ahead;
 };
 
-enum { RECEIVE_NONE = -1 }; /* beside exit statuses: there is none now */
+enum { RECEIVE_NONE = -1 }; /* In addition to the exit statuses: no message is available now. */
 
 static void take_ahead(void *arg, size_t i, const struct nats_frame *f)
 {
@@ -36,8 +36,8 @@ static void take_ahead(void *arg, size_t i, const struct nats_frame *f)
     (void)bus_stored_read(&a->messages[i], f, &a->mem);
 }
 
-/* Those with the next numbers, since one request at a time spends most of it waiting. From the first one that is
- * missing, for whatever reason, look() goes on by itself. */
+/* Prefetches the next sequence numbers, because single requests are bound by latency. At the first missing message,
+ * peek_next() falls back to single requests. */
 static void read_ahead(struct receiver *r)
 {
     struct ahead *a = &r->ahead;
@@ -54,7 +54,7 @@ static void read_ahead(struct receiver *r)
     (void)nats_request_all(r->b->nats, asks, AHEAD, take_ahead, a, clock_now_us() + AHEAD_US);
 }
 
-/* Shows the next message, and takes nothing. */
+/* Delivers the next message without consuming it. */
 static int look(struct receiver *r)
 {
     struct ahead *a = &r->ahead;
@@ -76,7 +76,7 @@ static int look(struct receiver *r)
     return r->order->deliver(r->order->user, &m, 0);
 }
 
-/* That it is done is confirmed, so that it does not come again. */
+/* Waits until the server confirms the acknowledgement, so that the message is not redelivered. */
 static int acknowledge(struct bus_link *b, struct bytes reply)
 {
     struct buf to = {0};
@@ -114,7 +114,7 @@ static int deliver_taken(struct receiver *r, const struct nats_frame *f)
     return status;
 }
 
-/* Takes the next message of a priority: others do not get it, and once it is printed it is gone. */
+/* Consumes the next message of one priority. No other worker gets it, and it is removed once delivered. */
 static int take_of(struct receiver *r, size_t rank)
 {
     struct nats_frame f;
@@ -134,9 +134,9 @@ static int take_of(struct receiver *r, size_t rank)
     switch (nats_frame_status(&f)) {
     case 0:
         return deliver_taken(r, &f);
-    case 404: /* there is none */
+    case 404: /* No messages. */
     case 408:
-    case 409: /* another server leads now */
+    case 409: /* The leader changed. */
         return RECEIVE_NONE;
     default:
         return kith_failed("%s: the message bus refuses to deliver messages (%u)", r->order->name,
@@ -144,7 +144,7 @@ static int take_of(struct receiver *r, size_t rank)
     }
 }
 
-/* The highest first; but one in eight is looked for among the lower ones, so that they go on, too. */
+/* Tries the highest priority first. One time in eight it starts with a lower one, to prevent starvation. */
 static int take(struct receiver *r)
 {
     if (!r->ranked)
@@ -184,7 +184,7 @@ static int receive_all(struct receiver *r, int (*next)(struct receiver *r))
     }
 }
 
-/* Whether there is such a queue, or stream. */
+/* Fails unless the queue or stream exists. */
 static int check_there(struct bus_link *b, const char *name, bool queue, bool *ranked)
 {
     struct bus_refusal refusal;

@@ -5,11 +5,11 @@
 
 struct bus_receiving {
     const char *name;
-    bool consumes;  /* as a worker of a queue: each message is acknowledged once it is delivered */
+    bool consumes;  /* Act as a worker of a queue: acknowledge each message once it is delivered. */
     uint64_t count; /* 0: no limit */
-    bool waits;     /* for messages that are not there yet */
-    kith_time
-        until_us; /* the end of that wait, or KITH_NEVER. Missing the count is then a failure */
+    bool waits;     /* Wait for messages that have not arrived yet. */
+    /* The end of that wait, or KITH_NEVER. Receiving fewer than `count` by then is a failure. */
+    kith_time until_us;
     /* Returns an exit status, and anything but KITH_DONE stops the reading. `tries` is 0 unless it consumes. */
     int (*deliver)(void *user, const struct bus_stored *message, uint64_t tries);
     void *user;

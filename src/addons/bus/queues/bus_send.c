@@ -10,8 +10,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#define HEADERS    1024 /* bytes that are left for them and the id */
-#define NAME_BYTES 96   /* of a queue or stream, with @CLUSTER */
+#define HEADERS    1024 /* Bytes reserved for headers, including the id. */
+#define NAME_BYTES 96   /* Longest name of a queue or stream, with @CLUSTER. */
 #define READ_SIZE  65536
 
 static int check_size(const struct bus_link *b, size_t len)
@@ -24,7 +24,6 @@ static int check_size(const struct bus_link *b, size_t len)
                                      (unsigned long long)most);
 }
 
-/* Where it goes, and with which headers. */
 struct address {
     struct buf subject, headers, id;
 };
@@ -61,7 +60,7 @@ static int send_stdin(struct bus_link *b, const struct address *to, const char *
     return status;
 }
 
-/* As editors save text: without the byte-order mark before the first line, and the CR before a line's end. */
+/* Strips a byte-order mark from the first line, and a trailing CR from any line. */
 static struct bytes plain_line(struct bytes line, bool first)
 {
     struct bytes mark = bytes_str("\xEF\xBB\xBF");
@@ -72,7 +71,7 @@ static struct bytes plain_line(struct bytes line, bool first)
     return line;
 }
 
-/* *kept: how many lines before these were. */
+/* Adds the number of stored lines to *stored_n. */
 static int store_some(struct bus_link *b, const struct bus_letter *letters, size_t n,
                       uint64_t *kept)
 {
@@ -83,7 +82,8 @@ static int store_some(struct bus_link *b, const struct bus_letter *letters, size
     return status;
 }
 
-/* Takes the whole lines out of the text, many at once; at its end also what does not end with a newline. */
+/* Publishes the complete lines of `text` in batches, and removes them. If `ended`, also publishes a last line
+ * without a newline. */
 static int store_lines(struct bus_link *b, const struct address *to, struct buf *text, bool ended,
                        uint64_t *kept)
 {
@@ -119,7 +119,7 @@ static int store_lines(struct bus_link *b, const struct address *to, struct buf 
     return status;
 }
 
-/* Lines as they come: what one read brings is sent before the next, which may wait. */
+/* Publishes the lines of each read before the next read, which may block. */
 static int send_lines(struct bus_link *b, const struct address *to)
 {
     struct buf text = {0};
@@ -144,7 +144,7 @@ static int send_lines(struct bus_link *b, const struct address *to)
     return status;
 }
 
-/* Copies are filled by their home alone. */
+/* Only replication from the owning cluster may write to a copy. */
 static int check_not_copy(struct bus_link *b, const char *to)
 {
     struct bytes name = bytes_of(to, strcspn(to, "."));
@@ -166,7 +166,7 @@ static int check_not_copy(struct bus_link *b, const char *to)
     return info || refusal.code ? KITH_DONE : KITH_FAILED;
 }
 
-/* A queue or stream by its name takes what is sent to its first subject; everything else is a subject. */
+/* Resolves the name of a queue or stream to its first subject. Anything else is used as a subject. */
 static int find_subject(struct bus_link *b, const char *to, const char *priority, struct buf *ret)
 {
     struct bus_refusal refusal;
@@ -219,12 +219,13 @@ static int find_subject(struct bus_link *b, const char *to, const char *priority
     return status;
 }
 
-/* What is to come later waits elsewhere. Whether somebody takes it then is seen now, too. */
+/* Redirects the message to the stream of delayed messages, after checking that a stream accepts its final subject. */
 static int delay(struct bus_link *b, struct address *to, int64_t delay_ms)
 {
     struct buf subject = {0};
 
-    if (bus_growing_told(b, buf_bytes(&to->subject))) /* the stream of delays would be made anew */
+    /* The stream of delayed messages would be recreated. */
+    if (bus_growing_told(b, buf_bytes(&to->subject)))
         return KITH_FAILED;
     bool nobody = bus_is_for_nobody(b, (struct nats_message){.subject = buf_bytes(&to->subject)});
     int status = nobody ? bus_for_nobody(b, buf_bytes(&to->subject)) : KITH_DONE;
@@ -248,7 +249,8 @@ int bus_send(struct bus_link *b, const struct bus_sending *s)
         status = find_subject(b, s->to, s->priority, &to.subject);
     if (status == KITH_DONE && s->delayed)
         status = delay(b, &to, s->delay_ms);
-    if (id && s->delayed) { /* those for all queues wait in one stream */
+    /* The delayed messages of all queues share one stream, so qualify the id. */
+    if (id && s->delayed) {
         buf_printf(&to.id, BYTES_FMT " %s", BYTES_ARG(buf_bytes(&to.subject)), id);
         id = buf_cstr(&to.id);
     }

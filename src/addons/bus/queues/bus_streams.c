@@ -6,7 +6,7 @@
 #include <string.h>
 
 #define NAME_MAX_BYTES   64
-#define ABROAD_MAX_BYTES 96 /* of NAME@CLUSTER */
+#define ABROAD_MAX_BYTES 96 /* For NAME@CLUSTER. */
 #define NS_OF_MS         INT64_C(1000000)
 
 static json_int_t number_in(const json_t *object, const char *name)
@@ -14,7 +14,7 @@ static json_int_t number_in(const json_t *object, const char *name)
     return json_integer_value(json_object_get(object, name));
 }
 
-/* A copy, so that the whole can be let go of. */
+/* Returns a new reference, so that the parent object can be freed. */
 static json_t *taken(const json_t *object, const char *name)
 {
     return json_incref(json_object_get(object, name));
@@ -22,7 +22,7 @@ static json_t *taken(const json_t *object, const char *name)
 
 /* ---- priorities ---- */
 
-/* The consumers of a queue with priorities, the highest first; others have the one without an end. */
+/* The consumers of a queue with priorities, highest first. Other queues have only the consumer without a suffix. */
 static const struct {
     const char *priority, *end;
 } ranks[BUS_RANKS] = {{"high", "-high"}, {"normal", ""}, {"low", "-low"}};
@@ -46,7 +46,7 @@ bool bus_priority_known(const char *text)
     return false;
 }
 
-/* What has none goes to the first subject. */
+/* Messages without a priority go to the first subject. */
 json_t *bus_ranked_subjects(const char *name)
 {
     return json_pack("[o, o, o]", json_sprintf("%s.normal", name), json_sprintf("%s.high", name),
@@ -74,9 +74,9 @@ int bus_check_name(const char *name)
                      NAME_MAX_BYTES);
 }
 
-/* ---- one ---- */
+/* ---- one stream ---- */
 
-/* 0 stands for no limit, as -1 does with the servers. */
+/* Returns JSON null for "no limit", which the servers express as 0 or -1. */
 static json_t *limit(const json_t *config, const char *name, json_int_t unit)
 {
     json_int_t value = number_in(config, name);
@@ -84,7 +84,7 @@ static json_t *limit(const json_t *config, const char *name, json_int_t unit)
     return value > 0 ? json_integer(value / unit) : json_null();
 }
 
-/* What queues and streams have in common. */
+/* Builds the fields that queues and streams have in common. */
 static json_t *describe(const json_t *info)
 {
     const json_t *config = json_object_get(info, "config"), *state = json_object_get(info, "state");
@@ -114,7 +114,7 @@ static void count_more(json_t *queue, const char *name, json_int_t more)
     json_object_set_new(queue, name, json_integer(number_in(queue, name) + more));
 }
 
-/* Adds what a consumer says: messages are waiting or taken. */
+/* Adds one consumer's settings, and its counts of pending and in-flight messages. */
 static int describe_workers(struct bus_link *b, json_t *queue, const char *name, size_t rank)
 {
     char what[160];
@@ -124,7 +124,8 @@ static int describe_workers(struct bus_link *b, json_t *queue, const char *name,
     json_t *info = bus_try(b, what, NULL, &refusal);
     const json_t *config = json_object_get(info, "config");
 
-    if (!info && refusal.code != 404) /* 404: a queue that somebody else has made in his way */
+    /* 404: a queue that another tool created without this consumer. */
+    if (!info && refusal.code != 404)
         return refusal.code ? kith_failed("%s: %s", name, refusal.text) : KITH_FAILED;
     count_more(queue, "waiting", number_in(info, "num_pending"));
     count_more(queue, "taken", number_in(info, "num_ack_pending"));
@@ -145,7 +146,8 @@ static int describe_queue(struct bus_link *b, json_t *queue, const json_t *info,
         if (ranked || !*ranks[i].end)
             status = describe_workers(b, queue, name, i);
     }
-    if (!number_in(json_object_get(info, "state"), "consumer_count")) /* for another cluster */
+    /* An outbound queue for another cluster. */
+    if (!number_in(json_object_get(info, "state"), "consumer_count"))
         json_object_set_new(queue, "waiting", taken(queue, "messages"));
     if (status == KITH_DONE &&
         bus_may(b, ACCESS_RIGHT_SEE, authority_one(OBJECT_KIND_STREAM, bytes_str(BUS_DEAD))))
@@ -184,7 +186,7 @@ int bus_stream_describe(struct bus_link *b, const char *name, bool queue, json_t
     return status;
 }
 
-/* ---- all ---- */
+/* ---- all streams ---- */
 
 static int add_rows(struct bus_link *b, json_t *rows, const json_t *streams, bool queues)
 {

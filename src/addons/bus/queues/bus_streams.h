@@ -15,10 +15,10 @@ int bus_check_name(const char *name);
 int bus_stream_describe(struct bus_link *b, const char *name, bool queue, json_t **ret);
 int bus_streams_describe(struct bus_link *b, bool queues, json_t **ret);
 
-/* Fails if `queue` does not match its kind. */
+/* Fails if `queue` does not match the stream's kind. */
 int bus_stream_remove(struct bus_link *b, const char *name, bool queue);
 
-/* Returns the dead letters of a queue to it. *ret_count is their number, also after a failure. */
+/* Requeues the dead letters of a queue. *ret_count is the number requeued, also after a failure. */
 int bus_queue_retry(struct bus_link *b, const char *name, uint64_t *ret_count);
 
 /* A queue with priorities has a consumer for each, named BUS_WORKERS followed by bus_rank_end(). Rank 0 is the

@@ -3,14 +3,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* Dead letters that are being moved look the same for a moment: a queue has to begin with one message for so many
- * sweeps. */
+/* Dead letters that are being moved briefly appear lost too. So a queue must have the same first message for this
+ * many sweeps. */
 #define SWEEPS 2
-/* What stays after that has another reason, such as a subject that no worker takes: it is tried again seldom. */
+/* A message that remains after that has another cause, such as a subject without a worker. It is retried only every
+ * this many sweeps. */
 #define SWEEPS_AGAIN 60
-/* Nothing is moved meanwhile, and a queue without a leader does not answer. */
+/* Time limit: no letters are moved during a sweep, and a queue without a leader does not respond. */
 #define SWEEP_US (3 * KITH_SEC)
-#define TELL_US  (15 * KITH_SEC) /* for the advisories of a consumer */
+#define TELL_US  (15 * KITH_SEC) /* Time limit for writing one consumer's advisories. */
 
 static json_t *ask_about(struct bus_link *b, const char *what, const char *name)
 {
@@ -26,8 +27,8 @@ static json_int_t state_of(const json_t *stream, const char *name)
     return json_integer_value(json_object_get(json_object_get(stream, "state"), name));
 }
 
-/* How many of its messages no consumer knows of, at least: the queue was read before and after its consumers, and what
- * came in between does not count. */
+/* Returns a lower bound of the messages that no consumer tracks. The queue's state was read before and after its
+ * consumers, and messages that arrived in between are excluded. */
 static json_int_t count_forgotten(const json_t *before, const json_t *consumers,
                                   const json_t *after)
 {
@@ -59,7 +60,7 @@ static void change_leaders(struct bus_link *b, const char *queue, const json_t *
     }
 }
 
-/* Up to where each consumer has no message out, or waiting: by its name. */
+/* Maps each consumer's name to the sequence number up to which it has no message pending or in flight. */
 static json_t *floors_of(const json_t *consumers)
 {
     json_t *ret = json_object();
@@ -77,7 +78,7 @@ static json_t *floors_of(const json_t *consumers)
     return ret;
 }
 
-/* What a server would have said of it. */
+/* Builds the advisory that the server should have sent. */
 static struct bus_letter advisory_of(const char *queue, const char *consumer, json_int_t tries,
                                      const struct bus_stored *m, struct arena *mem)
 {
@@ -95,7 +96,8 @@ static struct bus_letter advisory_of(const char *queue, const char *consumer, js
     return ret;
 }
 
-/* Of its messages up to `floor`, as many as there is time for; together, since each waits for the disk. */
+/* Writes advisories for the consumer's messages up to `floor`, as time allows. They are batched, because each write
+ * waits for the disk. */
 static void tell_of_dead(struct bus_link *b, const char *queue, const json_t *consumer,
                          uint64_t floor)
 {
@@ -126,7 +128,7 @@ static void tell_of_dead(struct bus_link *b, const char *queue, const json_t *co
     arena_deinit(&mem);
 }
 
-/* `floors`: as they were before the consumers got other leaders. */
+/* `floors` are from before the consumers changed their leaders. */
 static void tell_of_all(struct bus_link *b, const char *queue, const json_t *consumers,
                         const json_t *floors)
 {
@@ -156,8 +158,9 @@ static bool is_below_any(json_int_t seq, json_t *floors)
     return false;
 }
 
-/* It has forgotten messages. What is done depends on for how many sweeps it has begun with the same one. A dead one
- * holds its consumer's floor back until no message is out: once the floor has passed it, the count begins again. */
+/* Handles a queue with untracked messages, depending on how many sweeps have found the same first message. A dead
+ * message holds back its consumer's floor until nothing is in flight, so the count restarts once the floor has
+ * passed it. */
 static void suspect(struct sweep *s, json_t *suspects, const char *queue, json_int_t first,
                     const json_t *consumers)
 {

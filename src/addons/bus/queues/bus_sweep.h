@@ -18,10 +18,10 @@
 
 struct sweep {
     struct bus_link link;
-    json_t *suspects; /* by queue: what the last sweep found there; NULL at first */
+    json_t *suspects; /* The last sweep's findings, by queue name; initially NULL. */
 };
 
-/* Looks at all queues once. What the servers do not answer is left for the next time. */
+/* Checks all queues once. Requests without a response are left for the next sweep. */
 void sweep_queues(struct sweep *s);
 void sweep_deinit(struct sweep *s);
 

@@ -113,7 +113,7 @@ void replicator_trouble(struct replicator *r, struct lane *l, const char *why)
     l->trouble = hash;
 }
 
-/* The cluster with a copy keeps asking for it, and so learns when the export is withdrawn. */
+/* The cluster with a copy keeps requesting it, and so learns when the export is withdrawn. */
 static void ask_for_copy(struct replicator *r, struct lane *l)
 {
     struct stream_info is;
@@ -126,7 +126,7 @@ static void ask_for_copy(struct replicator *r, struct lane *l)
         replicator_post(r, l, (struct bridge_parcel){0});
 }
 
-/* Returns when the next one is due. */
+/* Returns the earliest deadline of any lane. */
 static kith_time run_lanes(struct replicator *r)
 {
     kith_time at_us = KITH_NEVER;
@@ -250,7 +250,7 @@ void replicator_take_plan(struct replicator *r, const struct parcel_plan *plan)
     arena_reset(&r->mem);
 }
 
-/* ---- parcels ---- */
+/* ---- batches ---- */
 
 /* The daemons know what is exported, but not which streams exist. */
 static bool is_missing(struct replicator *r, const struct bridge_parcel *parcel)

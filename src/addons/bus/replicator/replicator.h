@@ -2,17 +2,20 @@
 #define KITH_BUS_REPLICATOR_H
 /*
  * The state machine of the service kith-bridge. It replicates messages between this cluster's bus and those of other
- * clusters, in batches ("parcels") that the daemons carry and may drop, duplicate or reorder
+ * clusters, in batches that the daemons carry and may drop, duplicate or reorder
  * (core/control/federation/replication.h). It does not use NATS leaf nodes: with 2.9, a queue that is fed over one
  * loses messages when it is full, and a live link keeps revoked permissions.
  *
- * The machine decides what is sent, stored, acknowledged, removed and retried. Its events are a plan, a parcel and the
+ * In the wire types, a `parcel` is a batch, a `letter` is a message, a `shape` is a stream's configuration, and `home`
+ * is the cluster that owns the stream. A note is a small durable record of the replicator's own.
+ *
+ * The machine decides what is sent, stored, acknowledged, removed and retried. Its events are a plan, a batch and the
  * deadline. It reaches the clock, the daemon and the bus only through struct replicator_io, and waits for each result,
  * so the same events and results produce the same calls. daemon/ is the driver for NATS.
  *
- * A lane is one stream or queue, one bridge and one direction. The side that has the messages sends a batch, and sends
- * the next one when the receipt arrives. Without a receipt, it queries the receiver's position until it gets a
- * response. Only the receiver stores that position, on disk, so either side may crash at any moment:
+ * A lane is one stream or queue, one bridge and one direction. The protocol is stop-and-wait: the sender sends the next
+ * batch when the receipt arrives. Without a receipt, it queries the receiver's position until it gets a response. Only
+ * the receiver stores that position, on disk, so either side may crash at any moment:
  *
  *   stream    NAME -> NAME@HOME, a copy. Each message carries its position in the original, and is stored only if the
  *             copy still ends where it was last seen to end. So all messages arrive once, and in order
@@ -26,16 +29,16 @@
 
 struct replicator;
 
-/* `io` is copied. Parcels are numbered from `last_number` + 1. It must be at least the last number of any earlier run,
- * whose receipts may still arrive. */
+/* `io` is copied. Batches are numbered from `last_number` + 1. It must be at least the last number of any earlier
+ * run, whose receipts may still arrive. */
 struct replicator *replicator_new(const struct replicator_io *io, uint64_t last_number);
 void replicator_free(struct replicator *r);
 
-/* Does all that is due. Returns the deadline for the next call, which is also needed after each plan or parcel. */
+/* Does all work that is due. Returns the deadline for the next call. Also call it after each plan or batch. */
 kith_time replicator_run(struct replicator *r);
 
-/* The daemon's messages. Both are copied before the first call of `io`. A parcel that is invalid, or belongs to no
- * lane, is ignored. */
+/* Handle the daemon's messages, which are copied before the first call of `io`. A batch that is invalid, or belongs
+ * to no lane, is ignored. */
 void replicator_take_plan(struct replicator *r, const struct parcel_plan *plan);
 void replicator_take_parcel(struct replicator *r, const struct carry_parcel *carried);
 

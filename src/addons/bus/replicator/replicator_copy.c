@@ -1,10 +1,11 @@
-/* The end of a lane that fills a copy, of a stream or of a realm's queue (replicator.h). */
+/* The receiving end of a lane that copies a stream, or a realm's queue (replicator.h). */
 #include "addons/bus/replicator/replicator_internal.h"
 #include "addons/bus/wire/nats_frame.h"
 #include "core/wire/text.h"
 #include "lib/base/mem.h"
 
-#define SEQUENCE "Kith-Sequence" /* of the original; the last one of the headers that are added */
+/* The sequence number in the original; the last header that is added. */
+#define SEQUENCE "Kith-Sequence"
 #define TIME     "Kith-Time"
 #define LEFT_OUT "Kith-Left-Out"
 
@@ -24,7 +25,7 @@ bool replicator_original(struct parcel_letter *letter, const char *stream)
     return true;
 }
 
-/* ---- how far it is ---- */
+/* ---- the position of the copy ---- */
 
 static void add_twin(struct copying *x, uint64_t there, uint64_t here)
 {
@@ -33,7 +34,7 @@ static void add_twin(struct copying *x, uint64_t there, uint64_t here)
     x->twins[x->twins_n++] = (struct twin){there, here};
 }
 
-/* Of a stream's copy the last message tells, unless somebody else has put some behind it. */
+/* Reads the position from the copy's last replicated message, skipping any that other publishers appended. */
 static bool read_end(struct replicator *r, struct lane *l, const struct stream_info *is)
 {
     struct parcel_letter letter;
@@ -52,7 +53,7 @@ static bool read_end(struct replicator *r, struct lane *l, const struct stream_i
 static bool read_twins(struct replicator *r, struct lane *l, const struct stream_info *is)
 {
     struct parcel_letter letters[REPLICATOR_BATCH_MAX];
-    struct arena outer = r->mem; /* there may be more than fits into memory */
+    struct arena outer = r->mem; /* Use a scratch arena: the copy may not fit into memory. */
     uint64_t seq = 0, count = 0;
     uint32_t n = 1;
 
@@ -88,7 +89,8 @@ static bool read_copy(struct replicator *r, struct lane *l, const struct stream_
     return x->read;
 }
 
-/* Returns why the copy of this very original is not there; NULL: it is. */
+/* Ensures that a copy of exactly this source stream exists, and loads its position. Returns an error message, or
+ * NULL. */
 static const char *find_copy(struct replicator *r, struct lane *l,
                              const struct bridge_parcel *parcel)
 {
@@ -100,7 +102,8 @@ static const char *find_copy(struct replicator *r, struct lane *l,
         return BUS_SILENT;
     if (status == 0 && (!is.ours || is.kind != l->kind))
         return "another stream or queue already has the name of its copy";
-    /* A queue that ends before its copy has lost the end of its store, and gives out these numbers again. */
+    /* A source queue that ends before its copy has lost the tail of its store, and will reuse those sequence
+     * numbers. */
     bool ahead = l->kind == PARCEL_LANE_STANDBY && parcel->shape && parcel->seq < l->copying.seq;
     bool same = status == 0 && bytes_equal_str(bytes_str(is.origin), origin) && !ahead;
 
@@ -116,9 +119,9 @@ static const char *find_copy(struct replicator *r, struct lane *l,
                                                                                   : NULL;
 }
 
-/* ---- what comes and goes ---- */
+/* ---- appending and removing ---- */
 
-/* What another cluster says goes into a line of NATS's protocol. */
+/* Text from another cluster must be validated, because it goes into a line of the NATS protocol. */
 static bool is_subject(struct bytes text)
 {
     for (size_t i = 0; i < text.len; i++) {
@@ -128,7 +131,7 @@ static bool is_subject(struct bytes text)
     return text.len && text.data[text.len - 1] != '.';
 }
 
-/* The id is for the first message: that a stream ends at 0 cannot be asked for. */
+/* The first message is deduplicated by id, because an expected last sequence of 0 cannot be expressed. */
 static struct nats_message copy_of(struct replicator *r, const struct lane *l,
                                    const struct parcel_letter *letter, uint64_t last_seq)
 {
@@ -168,7 +171,7 @@ static const char *append(struct replicator *r, struct lane *l, const struct bri
     struct copying *x = &l->copying;
     uint32_t n = 0;
 
-    if (parcel->seq > x->seq) /* some before these are missing: the receipt says so */
+    if (parcel->seq > x->seq) /* There is a gap. The receipt reports the position. */
         return NULL;
     for (uint32_t i = 0; i < parcel->letters_n; i++) {
         if (parcel->letters[i].seq <= (n ? seqs[n - 1] : x->seq))
@@ -212,7 +215,7 @@ void replicator_take_copy(struct replicator *r, struct lane *l, const struct bri
 {
     const char *why = find_copy(r, l, parcel);
 
-    if (why) { /* without a receipt its home asks again, and says how to set it up */
+    if (why) { /* Without a receipt the sender queries again, and includes the configuration. */
         replicator_trouble(r, l, why);
         return;
     }

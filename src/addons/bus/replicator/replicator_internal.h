@@ -8,20 +8,20 @@
 #include "addons/bus/replicator/replicator.h"
 #include "addons/bus/wire/bus_names.h"
 
-#define HEARTBEAT_US (5 * KITH_SEC) /* each end of a lane sends at least so often */
+#define HEARTBEAT_US (5 * KITH_SEC) /* Each end of a lane sends at least this often. */
 #define RETRY_US     (2 * KITH_SEC) /* after a failure, or without a response */
 #define BUS_SILENT   "the message bus does not answer"
 
-#define LANE_NAME_SIZE 128 /* room for any name of a lane */
+#define LANE_NAME_SIZE 128 /* Fits any name in a lane. */
 
-/* The end that has the messages. */
+/* The sending end of a lane. */
 struct sending {
-    bool waits;   /* for a receipt */
-    bool loaded;  /* the last parcel had messages */
+    bool waits;
+    bool loaded;  /* The last batch contained messages. */
     bool known;   /* `seq` is the position that the other end has reported */
     bool drained; /* as the last query reported */
     uint64_t seq;
-    uint64_t oldest; /* receipts of parcels before this one are stale */
+    uint64_t oldest; /* Receipts for batches before this number are stale. */
     uint64_t told;   /* the number of removed messages at the last query */
     uint64_t sent[REPLICATOR_BATCH_MAX];
     uint32_t sent_n, most;
@@ -30,9 +30,9 @@ struct sending {
 
 /* The end that fills a copy. */
 struct copying {
-    bool read;         /* the other fields describe the copy, */
-    uint64_t last_seq; /* as long as it ends here */
-    uint64_t seq;      /* in the original */
+    bool read;         /* The other fields describe the copy. */
+    uint64_t last_seq; /* They are valid only while the copy ends here. */
+    uint64_t seq;      /* The position in the source stream. */
     struct twin {
         uint64_t there, here;
     } * twins; /* owned; of a standby copy: the sequence numbers of all its messages, ascending */
@@ -41,7 +41,8 @@ struct copying {
 
 /* The end that fills a queue. */
 struct delivering {
-    bool read, dirty; /* the note */
+    bool read, dirty; /* The note was read; it has unwritten changes. */
+    /* All messages up to `seq` have arrived, and those in `also`. */
     uint64_t seq, also[PARCEL_NOTE_ALSO_MAX_ITEMS];
     uint32_t also_n;
     struct stamp {
@@ -53,12 +54,12 @@ struct lane {
     struct lane *next;
     enum parcel_lane kind;
     bool home;    /* this cluster is the home of the stream or queue */
-    bool planned; /* by the daemon; other lanes follow from another cluster's offer */
-    bool over;    /* it is to be freed */
+    bool planned; /* In the daemon's plan. Other lanes result from another cluster's offer. */
+    bool over;    /* The lane is to be freed. */
     bool marked;  /* of a realm's queue: a note records that it belongs to the realm */
     char bridge[LANE_NAME_SIZE], name[LANE_NAME_SIZE], realm[LANE_NAME_SIZE];
-    char stream[LANE_NAME_SIZE]; /* in this cluster */
-    char origin[LANE_NAME_SIZE]; /* of the source stream, which all positions refer to */
+    char stream[LANE_NAME_SIZE]; /* The local stream. */
+    char origin[LANE_NAME_SIZE]; /* Identifies the source stream, which all positions refer to. */
     struct ulid cluster;         /* the remote one; zero: the bridge was removed */
     bool up;
     kith_time due_us, heard_us;
@@ -80,7 +81,7 @@ struct stream_list {
 
 /* The progress of the cleanup, for one plan and one list of streams. */
 struct tidying {
-    uint64_t hash;     /* of the two */
+    uint64_t hash;     /* Hash of the plan and the list. */
     kith_time *due_us; /* owned; for each stream, when it is checked next */
     size_t n;
     bool done;
@@ -88,14 +89,14 @@ struct tidying {
 
 struct replicator {
     struct replicator_io io;
-    struct arena mem; /* of one step */
+    struct arena mem; /* Reset after each step. */
     struct lane *lanes;
-    uint64_t number; /* of the last parcel */
+    uint64_t number; /* Number of the last batch sent. */
     struct stream_list streams;
     struct arena plan_mem;
     struct parcel_plan plan; /* in plan_mem */
-    kith_time plan_us;       /* of the next request for one */
-    unsigned unanswered;     /* such requests in a row */
+    kith_time plan_us;       /* When to request the next plan. */
+    unsigned unanswered;     /* Consecutive plan requests without a response. */
     struct tidying tidying;
     kith_time busy_us; /* when there last was work */
 };
@@ -126,7 +127,7 @@ void replicator_trouble(struct replicator *r, struct lane *l, const char *why);
 
 /* ---- messages and notes: replicator_store.c ---- */
 
-/* Messages after `seq`, without a gap: up to `most`, and about a parcel's bytes. There may be more. */
+/* Reads the messages after `seq`, skipping none: at most `max`, and about one batch in size. More may remain. */
 uint32_t replicator_read(struct replicator *r, const char *stream, uint64_t seq, uint32_t most,
                          struct parcel_letter *ret);
 bool replicator_remove(struct replicator *r, const char *stream, const uint64_t *seqs, size_t n);
@@ -136,7 +137,7 @@ const char *replicator_store(struct replicator *r, const struct nats_message *m,
 /* Whether a server accepts a message of this size. `limit` is the stream's own, if it is over 0. */
 bool replicator_fits(const struct replicator *r, struct nats_message m, int64_t limit);
 
-/* Small values by key, in a stream of their own. An absent one is empty. */
+/* Notes are small values by key, in a stream of their own. An absent note reads as empty. */
 bool replicator_note_read(struct replicator *r, const char *key, struct bytes *ret);
 bool replicator_note_write(struct replicator *r, const char *key, struct bytes value);
 
@@ -144,34 +145,35 @@ bool replicator_note_write(struct replicator *r, const char *key, struct bytes v
 
 /* 0, LOOKUP_ABSENT or LOOKUP_UNKNOWN. *ret is in r->mem. */
 int replicator_info(struct replicator *r, const char *stream, struct stream_info *ret);
-/* Creates the lane's own stream, or gives it this shape. `is` NULL: it does not exist yet. */
+/* Creates the lane's own stream, or updates it to this configuration. `info` is NULL if it does not exist yet. */
 bool replicator_shape(struct replicator *r, struct lane *l, const struct stream_info *is,
                       const struct parcel_shape *shape, const char *origin);
-/* Creates what is missing of a realm's queue. */
+/* Creates a realm's queue and its consumers, where missing. */
 bool replicator_make_queue(struct replicator *r, struct lane *l, const struct parcel_shape *shape);
 /* A closed queue refuses publishers. */
 bool replicator_close(struct replicator *r, struct lane *l, const char *stream, bool closed);
 bool replicator_delete(struct replicator *r, struct lane *l, const char *stream);
 
-/* ---- the end that has the messages: replicator_send.c ---- */
+/* ---- the sending end: replicator_send.c ---- */
 
-void replicator_send(struct replicator *r, struct lane *l); /* when it is due */
+void replicator_send(struct replicator *r, struct lane *l); /* Call when the lane is due. */
 void replicator_take_receipt(struct replicator *r, struct lane *l,
                              const struct bridge_parcel *receipt);
 
 /* ---- the end that fills a copy: replicator_copy.c ---- */
 
 void replicator_take_copy(struct replicator *r, struct lane *l, const struct bridge_parcel *parcel);
-/* Turns a message of a copy into its original. False: another publisher has stored it. */
+/* Restores a message of a copy to its original form. Returns false if another publisher stored it. */
 bool replicator_original(struct parcel_letter *letter, const char *stream);
 
 /* ---- the end that fills a queue: replicator_queue.c ---- */
 
-void replicator_offer(struct replicator *r, struct lane *l); /* when it is due */
+void replicator_offer(struct replicator *r, struct lane *l); /* Call when the lane is due. */
 void replicator_take_offer(struct replicator *r, struct lane *l, const struct parcel_shape *shape);
 void replicator_take_letters(struct replicator *r, struct lane *l,
                              const struct bridge_parcel *parcel);
-/* Stores those that the queue has not received, and advances l->delivering.seq. Returns why not all; NULL: all. */
+/* Stores the messages that the queue has not received yet, and advances l->delivering.seq. Returns NULL if all are
+ * stored, or else the reason. */
 const char *replicator_deliver(struct replicator *r, struct lane *l, struct bytes origin,
                                const struct parcel_letter *letters, uint32_t n);
 
@@ -180,7 +182,8 @@ const char *replicator_deliver(struct replicator *r, struct lane *l, struct byte
 const char *replicator_standby_name(struct replicator *r, const struct lane *l);
 bool replicator_keep_shape(struct replicator *r, const struct lane *l,
                            const struct parcel_shape *shape);
-/* In the active cluster, when it is due: creates and opens the queue, and fills it from the copy if necessary. */
+/* Call in the active cluster when the lane is due: creates and opens the queue, and fills it from the copy if
+ * necessary. */
 void replicator_take_over(struct replicator *r, struct lane *l);
 void replicator_take_handover(struct replicator *r, struct lane *l,
                               const struct bridge_parcel *parcel);
@@ -192,7 +195,7 @@ bool replicator_promote(struct replicator *r, struct lane *l);
 
 /* ---- cleanup: replicator_tidy.c ---- */
 
-/* The home cluster has withdrawn the export, or the bridge was removed. */
+/* Ends a lane after the home cluster withdrew the export, or the bridge was removed. */
 bool replicator_end(struct replicator *r, struct lane *l);
 /* Finds the lanes of the streams that a replicator has created, and ends those that r->plan does not allow. Returns
  * whether nothing is left to do. */

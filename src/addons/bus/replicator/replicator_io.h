@@ -21,19 +21,20 @@ enum { LOOKUP_ABSENT = 1, LOOKUP_UNKNOWN = 2 };
 struct stream_owner {
     enum parcel_lane kind;
     struct ulid cluster; /* the remote one */
-    const char *origin;  /* of the source stream */
+    const char *origin;  /* Identifies the source stream. */
     const char *realm;
 };
 
 struct stream_info {
-    struct parcel_shape shape; /* with the subjects that it has when it is open; without workers */
+    /* The configuration, with the subjects of the open stream and without consumers. */
+    struct parcel_shape shape;
     bool queue;
     bool closed; /* it refuses publishers */
     bool parked; /* it is being saved while the bus grows */
     uint64_t first_seq, last_seq, messages, consumers;
-    const char
-        *origin; /* distinguishes it from earlier streams of its name; if `ours`, the owner's */
-    /* Of a stream that has an owner: */
+    /* Distinguishes it from earlier streams of its name. If `ours`, this is stream_owner.origin. */
+    const char *origin;
+    /* If the replicator created the stream, its stream_owner: */
     bool ours;
     enum parcel_lane kind;
     struct ulid cluster;
@@ -89,20 +90,22 @@ struct replicator_io {
     /* Sets shape->workers. False: the list is incomplete. */
     bool (*list_workers)(void *context, const char *queue, struct parcel_shape *shape,
                          struct arena *mem);
-    /* False: *ret_refusal is a message for the log, or stays as it is if there was no response. */
+    /* On failure, returns false and sets *ret_refusal to a log message, or leaves it unchanged if there was no
+     * response. */
     bool (*change_stream)(void *context, const struct stream_change *change,
                           const char **ret_refusal, struct arena *mem);
-    /* Creates the stream of dead letters, and if asked all else that fills it. False: that is incomplete. */
+    /* Creates the stream of dead letters and, if `with_service`, the streams and the service that fill it. Returns
+     * false on failure. */
     bool (*prepare_dead_letters)(void *context, bool with_service);
 
-    /* Sets ret[i] to the first message whose sequence number is at least `first_seq` + i. The caller has zeroed `ret`,
-     * and an item stays so if there is no such message or no response. Its fields are not within the wire's bounds. */
+    /* Sets ret[i] to the first message whose sequence number is at least `first_seq` + i. The caller zeroes `ret`,
+     * and an item stays zero if there is no such message or no response. Fields may exceed the wire format's limits. */
     void (*get_messages)(void *context, const char *stream, uint64_t first_seq, size_t n,
                          struct parcel_letter *ret, struct arena *mem);
     /* The payload of the last message of a subject. 0, LOOKUP_ABSENT or LOOKUP_UNKNOWN. */
     int (*get_last)(void *context, const char *stream, const char *subject, struct bytes *ret,
                     struct arena *mem);
-    /* True: none of them is in the stream any more. */
+    /* Returns true if none of the messages is in the stream any more. */
     bool (*delete_messages)(void *context, const char *stream, const uint64_t *seqs, size_t n);
     /* Publishes in order, and sets the outcomes that are known. Returns the reason of the first refusal, or NULL. */
     const char *(*publish)(void *context, const struct nats_message *messages, size_t n,

@@ -1,15 +1,16 @@
-/* The end of a lane that fills a queue, and how other clusters learn that they may send to one (replicator.h). */
+/* The receiving end of a lane that fills a queue, and the offers that announce a queue to other clusters
+ * (replicator.h). */
 #include "addons/bus/replicator/replicator_internal.h"
 #include "addons/bus/wire/nats_frame.h"
 #include "core/state/hash.h"
 #include "core/wire/text.h"
 #include "lib/base/subject.h"
 
-#define UNSURE_US (15 * KITH_SEC) /* a new leader takes 4 to 9 s */
+#define UNSURE_US (15 * KITH_SEC) /* A leader election takes 4 to 9 s. */
 
-/* ---- which ones it has got ---- */
+/* ---- tracking received messages ---- */
 
-/* Servers leave out zeros at the end of a time; with them times compare as texts. */
+/* Servers omit trailing zeros from timestamps. Padded, they compare as strings. */
 static struct stamp stamp_of(struct bytes time)
 {
     struct stamp ret = {"0000-00-00T00:00:00.000000000"};
@@ -79,7 +80,8 @@ static bool has_got(const struct delivering *x, uint64_t seq)
     return seq <= x->seq || i < x->also_n;
 }
 
-/* A server that has lost the end of its store gives out numbers again: such a letter is newer than all that came. */
+/* A server that lost the tail of its store reuses sequence numbers. Such a message is recognized by a timestamp
+ * newer than all received so far. */
 static void forget_reused(struct delivering *x, const struct parcel_letter *letters, uint32_t n)
 {
     for (uint32_t i = 0; i < n; i++) {
@@ -101,7 +103,7 @@ static void note_got(struct delivering *x, const struct parcel_letter *letter)
     x->dirty = true;
 }
 
-/* Letters are the oldest that their sender has: so all before the first one that is missing here have come. */
+/* A batch holds the sender's oldest messages, so everything before its first missing message has arrived. */
 static void move_on(struct delivering *x, const struct parcel_letter *letters, uint32_t n)
 {
     uint32_t left = 0;
@@ -115,7 +117,7 @@ static void move_on(struct delivering *x, const struct parcel_letter *letters, u
     x->also_n = left;
 }
 
-/* ---- where a letter goes ---- */
+/* ---- routing a message ---- */
 
 static bool takes(const struct parcel_shape *queue, struct bytes subject)
 {
@@ -126,7 +128,8 @@ static bool takes(const struct parcel_shape *queue, struct bytes subject)
     return i < queue->subjects_n && subject_ok(subject);
 }
 
-/* Of a lane `queue` it is what stood behind NAME@HOME. Empty: the queue takes no such subject. */
+/* Returns the local subject, or an empty string if the queue does not accept it. In a queue lane, `subject` is the
+ * part after NAME@HOME. */
 static struct bytes subject_here(struct replicator *r, const struct lane *l,
                                  const struct parcel_shape *queue, struct bytes subject)
 {
@@ -142,7 +145,8 @@ static struct bytes subject_here(struct replicator *r, const struct lane *l,
     return takes(queue, subject) ? subject : (struct bytes){0};
 }
 
-/* What the queue will never take, since it was changed meanwhile, must not hold up all behind it. */
+/* A message that the queue will never accept, because its configuration changed, becomes a dead letter so that it
+ * does not block later ones. */
 static struct nats_message message_of(struct replicator *r, const struct lane *l,
                                       const struct parcel_shape *queue,
                                       const struct parcel_letter *letter)
@@ -159,7 +163,7 @@ static struct nats_message message_of(struct replicator *r, const struct lane *l
                              .headers = arena_bytes(&r->mem, buf_bytes(&headers)),
                              .payload = letter->payload};
 
-    if (!replicator_fits(r, m, queue->message_bytes_max)) /* it has no room for its id */
+    if (!replicator_fits(r, m, queue->message_bytes_max)) /* Drop the id header to make it fit. */
         m.headers = bytes_of(m.headers.data + id, m.headers.len - id);
     if (!m.subject.len || !replicator_fits(r, m, queue->message_bytes_max)) {
         buf_printf(&headers,
@@ -262,7 +266,7 @@ void replicator_offer(struct replicator *r, struct lane *l)
 {
     struct stream_info is;
 
-    /* The first ones start the service of the other cluster, and are lost. */
+    /* The first offers only start the other cluster's service, and are lost. */
     l->due_us = replicator_now(r) +
                 (replicator_now(r) < l->heard_us + 2 * HEARTBEAT_US ? HEARTBEAT_US : RETRY_US);
     if (replicator_info(r, l->name, &is) == 0 && is.queue && !is.parked && is.shape.subjects_n)

@@ -2,7 +2,8 @@
 #include "addons/bus/replicator/replicator_internal.h"
 #include "core/state/hash.h"
 
-/* Only the formerly active cluster knows exactly what is pending. This is its timeout while the bridge is up. */
+/* Only the previously active cluster knows exactly which messages are pending. While the bridge is up, wait this
+ * long for it before using the copy. */
 #define PATIENT_US (15 * KITH_SEC)
 #define LOOK_US    (500 * KITH_MS)
 
@@ -59,7 +60,7 @@ bool replicator_is_marked(struct replicator *r, struct lane *l)
 
 /* ---- taking over ---- */
 
-/* As the active cluster had it. */
+/* Creates the queue with the configuration that it had in the active cluster. */
 static bool make_queue(struct replicator *r, struct lane *l)
 {
     struct parcel_shape shape;

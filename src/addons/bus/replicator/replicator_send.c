@@ -1,13 +1,13 @@
-/* The end of a lane that has the messages (replicator.h). */
+/* The sending end of a lane (replicator.h). */
 #include "addons/bus/replicator/replicator_internal.h"
 
 /* The interval between polls for new messages grows while there are none. */
 #define LOOK_MIN   (20 * KITH_MS)
 #define LOOK_MAX   (400 * KITH_MS)
-#define GONE_US    (200 * KITH_MS) /* the least interval between reports of completed messages */
-#define FULL_US    (500 * KITH_MS) /* the other end could not store all */
-#define LOADED_MAX 4u              /* parcels with messages in flight, of all lanes */
-#define HOLES_MAX  200000u /* in a queue, beyond which the servers are not asked to list them */
+#define GONE_US    (200 * KITH_MS) /* Minimum interval between reports of completed messages. */
+#define FULL_US    (500 * KITH_MS) /* Delay after the receiver could not store a whole batch. */
+#define LOADED_MAX 4u              /* Batches with messages in flight, over all lanes. */
+#define HOLES_MAX  200000u /* Beyond this many deleted messages in a queue, they are not listed. */
 
 /* Whether the source removes the messages that the other end has stored. */
 static bool is_moved(const struct lane *l)
@@ -34,7 +34,8 @@ static void post(struct replicator *r, struct lane *l, struct bridge_parcel parc
 
 /* ---- querying the position of the other end ---- */
 
-/* The range before the first message, and the holes after it. Ranges beyond the limit stay in the copy for now. */
+/* Lists the removed ranges: everything before the first message, and the holes after it. Ranges beyond the limit
+ * stay in the copy for now. */
 static void list_gone(struct replicator *r, const struct lane *l, const struct stream_info *is,
                       struct bridge_parcel *ret)
 {
@@ -79,7 +80,7 @@ static void ask_how_far(struct replicator *r, struct lane *l, struct stream_info
     post(r, l, parcel);
 }
 
-/* ---- letters ---- */
+/* ---- sending messages ---- */
 
 static bool is_crowded(const struct replicator *r)
 {
@@ -90,7 +91,7 @@ static bool is_crowded(const struct replicator *r)
     return n >= LOADED_MAX;
 }
 
-/* False: there are none. */
+/* Returns false if there is nothing to send. */
 static bool send_letters(struct replicator *r, struct lane *l, const struct stream_info *is)
 {
     struct parcel_letter *letters = arena_array(&r->mem, REPLICATOR_BATCH_MAX, sizeof(*letters));
@@ -112,7 +113,8 @@ static bool send_letters(struct replicator *r, struct lane *l, const struct stre
                 "a message of more than 1 MiB cannot be replicated, and blocks later messages");
             break;
         }
-        if (bytes_starts(letter->subject, bytes_str(l->stream))) /* the rest is the same at home */
+        /* The rest of the subject is the same in the home cluster. */
+        if (bytes_starts(letter->subject, bytes_str(l->stream)))
             letter->subject = bytes_of(letter->subject.data + skip, letter->subject.len - skip);
         x->sent[x->sent_n] = letter->seq;
     }
@@ -122,9 +124,9 @@ static bool send_letters(struct replicator *r, struct lane *l, const struct stre
     return x->sent_n > 0;
 }
 
-/* ---- what is due ---- */
+/* ---- scheduling ---- */
 
-/* Whether this stream is the one that the lane is about, and is to be sent from. */
+/* Whether the lane should send from this stream. For a handover, closes the queue first. */
 static bool is_source(struct replicator *r, struct lane *l, const struct stream_info *is)
 {
     switch (l->kind) {
@@ -143,7 +145,7 @@ static bool is_source(struct replicator *r, struct lane *l, const struct stream_
     }
 }
 
-/* It has been closed for so long that no acknowledged message can still be in flight. */
+/* Whether the queue is empty, and closed for so long that no acknowledged publish can still be in flight. */
 static bool is_drained(const struct replicator *r, struct lane *l, const struct stream_info *is)
 {
     if (!is->closed || !l->sending.closed_us)
@@ -190,7 +192,7 @@ void replicator_send(struct replicator *r, struct lane *l)
     int status = replicator_info(r, l->stream, &is);
 
     l->due_us = replicator_now(r) + RETRY_US;
-    l->sending.loaded = l->sending.loaded && !l->sending.waits; /* the parcel has timed out */
+    l->sending.loaded = l->sending.loaded && !l->sending.waits; /* The batch has timed out. */
     l->over = status == LOOKUP_ABSENT && !l->planned;
     if (status || is.parked)
         return;
@@ -222,7 +224,7 @@ void replicator_take_receipt(struct replicator *r, struct lane *l,
     if (is_moved(l))
         (void)replicator_remove(r, l->stream, x->sent,
                                 n); /* on failure they are sent again, as duplicates */
-    if (x->sent_n) {                /* a full queue is not sent more than it takes */
+    if (x->sent_n) {                /* Shrink the window while the target queue is full. */
         x->most = n < REPLICATOR_BATCH_MAX / 2 && receipt->why.len ? 2 * n + 1 : 0;
         replicator_trouble(r, l,
                            receipt->why.len ? arena_printf(&r->mem, "%s reports: " BYTES_FMT,

@@ -22,7 +22,8 @@ static int64_t limit_of(int64_t value)
     return value > 0 ? value : -1;
 }
 
-/* mail is mail@eu, mail.high is mail@eu.high, and any other subject stands behind mail@eu. */
+/* For the queue `mail` of cluster eu: mail becomes mail@eu, mail.high becomes mail@eu.high, and any other subject
+ * gets the prefix "mail@eu.". */
 static struct bytes waiting_subject(struct replicator *r, const struct lane *l,
                                     struct bytes subject)
 {
@@ -35,7 +36,8 @@ static struct bytes waiting_subject(struct replicator *r, const struct lane *l,
         arena_printf(&r->mem, "%s%s" BYTES_FMT, l->stream, named ? "" : ".", BYTES_ARG(rest)));
 }
 
-/* The waiting queue refuses what the home queue would refuse. Overlapping subjects would store a message twice. */
+/* The outbound queue gets the limits of the home queue, so that it refuses the same messages. Overlapping subjects
+ * are merged, because they would store a message twice. */
 static void shape_waiting(struct replicator *r, const struct lane *l, struct parcel_shape *shape)
 {
     struct bytes *list = arena_array(&r->mem, shape->subjects_n, sizeof(*list));
@@ -80,14 +82,15 @@ bool replicator_shape(struct replicator *r, struct lane *l, const struct stream_
     struct bytes all = bytes_str(arena_printf(&r->mem, "%s.>", l->stream));
     struct parcel_shape wanted = *shape;
 
-    if (l->kind == PARCEL_LANE_STANDBY) /* it loses what its original loses, and nothing else */
+    /* No limits: messages are removed only with their originals. */
+    if (l->kind == PARCEL_LANE_STANDBY)
         wanted = (struct parcel_shape){0};
     if (l->kind == PARCEL_LANE_QUEUE) {
         shape_waiting(r, l, &wanted);
     } else {
         wanted.subjects = &all;
         wanted.subjects_n = 1;
-        wanted.message_bytes_max = 0; /* its messages have more headers */
+        wanted.message_bytes_max = 0; /* Copied messages have additional headers. */
     }
     if (is && !is->closed && is_shaped(&is->shape, &wanted))
         return true;

@@ -4,14 +4,14 @@
 
 #include <string.h>
 
-/* The bridge's heartbeats wait behind a parcel. A larger message is sent alone. */
+/* Kept small, because the bridge's heartbeats queue behind a batch. A larger message is sent alone. */
 #define PARCEL_BYTES (256u << 10)
 #define NOTES        "KITH-BRIDGE"
 #define NOTE         "_BRIDGE."
 
 /* ---- reading ---- */
 
-/* A stored message, within the bounds of a parcel. */
+/* Clips a stored message to the limits of a batch. An oversized one keeps only its size. */
 static struct parcel_letter letter_of(const struct parcel_letter *m)
 {
     size_t size = m->headers.len + m->payload.len;
@@ -34,8 +34,9 @@ static size_t size_of(const struct parcel_letter *letter)
 }
 
 /*
- * Each request is for the next message from some number on, so an answer also says that there is none before it. The
- * window doubles while that pays, and is no larger than what is likely to fit: all answers come at once.
+ * Each request fetches the next message from a given sequence number, so its response also proves that none was
+ * skipped. The window is twice the number of new messages in the last round, limited to the expected free space,
+ * because all responses arrive together.
  */
 uint32_t replicator_read(struct replicator *r, const char *stream, uint64_t seq, uint32_t most,
                          struct parcel_letter *ret)

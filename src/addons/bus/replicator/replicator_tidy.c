@@ -1,11 +1,12 @@
-/* What becomes of the replicator's streams when an export, a realm or a bridge ends (replicator.h). */
+/* Cleans up the replicator's streams when an export, a realm or a bridge ends (replicator.h). */
 #include "addons/bus/replicator/replicator_internal.h"
 #include "core/control/catalog/patterns.h"
 #include "core/control/services/bus.h"
 
 #include <string.h>
 
-/* Copies go. Messages that wait were acknowledged: they stay for a person, or until the queue is exported again. */
+/* Copies are deleted. An outbound queue is only closed: its messages were acknowledged to their publishers, so they
+ * stay until a user removes them or the queue is exported again. */
 bool replicator_end(struct replicator *r, struct lane *l)
 {
     struct stream_info is;
@@ -45,7 +46,7 @@ static bool is_of_realm(const struct parcel_plan *plan, struct bytes queue)
     return i < plan->lanes_n;
 }
 
-/* A queue that belongs to no realm any more is this cluster's own again. */
+/* A queue that no longer belongs to a realm becomes an ordinary local queue. */
 static bool tidy_queue(struct replicator *r, const char *name, const struct stream_info *is)
 {
     struct lane l = {0};
@@ -55,7 +56,8 @@ static bool tidy_queue(struct replicator *r, const char *name, const struct stre
            replicator_mark(r, name, /* on= */ false);
 }
 
-/* When its realm is ended a copy stays, as those of services and keys do; when it was only taken out of it, it goes. */
+/* If the whole realm was removed, the copy is promoted, as copies of services and keys are. If only this queue left
+ * the realm, the copy is deleted. */
 static bool tidy_standby(struct replicator *r, const struct parcel_plan *plan, struct bytes bridge,
                          struct bytes name, const struct stream_info *is)
 {
@@ -77,7 +79,7 @@ static struct bytes text_before(struct bytes text, char separator)
     return end ? bytes_of(text.data, (size_t)(end - text.data)) : text;
 }
 
-/* NAME@BRIDGE, or with BUS_STANDBY behind it. */
+/* `stream` is NAME@BRIDGE, optionally followed by BUS_STANDBY. */
 static bool tidy_ours(struct replicator *r, const struct parcel_plan *plan, const char *stream,
                       const struct stream_info *is)
 {

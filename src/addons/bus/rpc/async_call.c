@@ -3,10 +3,10 @@
 #include <stddef.h>
 
 #define ANSWER_US (30 * KITH_SEC)
-#define SLACK_US                                                                                   \
-    (2 * KITH_SEC) /* a worker's last word that it waits is up to a second before the start */
-#define NOBODY_US (10 * KITH_SEC) /* longer than servers need to give up a silent host */
-#define SENDS_MAX 5               /* a call may be what ends its workers */
+/* The last "queued" heartbeat may precede the start of the run by a second. */
+#define SLACK_US  (2 * KITH_SEC)
+#define NOBODY_US (10 * KITH_SEC) /* Longer than servers need to drop an unresponsive host. */
+#define SENDS_MAX 5               /* The call itself may be crashing its workers. */
 
 #define NO_ANSWER "no response before the timeout"
 #define NOT_THERE "no instance serves it: it was not run"
@@ -25,7 +25,7 @@ void call_errand_sent(struct call_errand *e, kith_time now_us)
 void call_errand_heard(struct call_errand *e, bool waits, kith_time now_us)
 {
     if (!e->out)
-        return; /* late, of a twin */
+        return; /* A late heartbeat of an earlier attempt. */
     e->heard = true;
     e->nobody_us = 0;
     e->sign_us = now_us;

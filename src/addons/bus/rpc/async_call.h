@@ -20,40 +20,41 @@
  */
 struct call_watch { /* zeroed before the call is sent for the first time */
     kith_time lost_us;
-    kith_time patience_us; /* for the first sign */
+    kith_time patience_us; /* Time allowed for the first heartbeat. */
 };
 
-/* Nobody may take it up, since servers also hand requests to a host that has fallen silent; or who does gives no signs,
- * and is slow. So one that may be repeated is lost after 3 s, then after 6 s, and so on; another one never. */
+/* A first heartbeat may be missing because the request went to a dead host, or because a slow worker sends none. So
+ * a repeatable call counts as lost after 3 s, then after 6 s, and so on. Any other call never does. */
 void call_watch_sent(struct call_watch *w, bool may_repeat, kith_time now_us);
-void call_watch_heard(struct call_watch *w, kith_time now_us); /* lost after 3 s without a sign */
-void call_watch_early(struct call_watch *w, kith_time now_us); /* it is due again in a moment */
+/* The call is lost after 3 s without another heartbeat. */
+void call_watch_heard(struct call_watch *w, kith_time now_us);
+void call_watch_early(struct call_watch *w, kith_time now_us); /* Schedules a retry shortly. */
 
 struct call_traits {
     bool may_repeat;  /* pure or idempotent */
-    bool gives_signs; /* Kith's own worker answers it */
+    bool gives_signs; /* Kith's own worker serves the function. */
 };
 
-struct call_errand { /* zeroed: it is to be sent */
+struct call_errand { /* A zeroed struct is due to be sent. */
     struct call_watch watch;
-    kith_time sent_us;   /* when its time began */
-    kith_time sign_us;   /* the last sign of life, or when it was sent */
-    kith_time nobody_us; /* since when nobody is there to answer; 0: somebody is */
+    kith_time sent_us;   /* Start of the timeout. */
+    kith_time sign_us;   /* The last heartbeat, or the time of sending. */
+    kith_time nobody_us; /* Since when there are no responders; otherwise 0. */
     unsigned losses;
     bool out, heard;
 };
 
 void call_errand_sent(struct call_errand *e, kith_time now_us);
 void call_errand_heard(struct call_errand *e, bool waits, kith_time now_us);
-/* It was not run, and comes again in a moment: nobody is there, or a worker has handed it back. */
+/* The call was not run, because there are no responders or a worker returned it. It is retried shortly. */
 void call_errand_unheard(struct call_errand *e, kith_time now_us);
 void call_errand_returned(struct call_errand *e, kith_time now_us);
 
 struct call_plan {
-    kith_time at_us;     /* unless something is heard until then */
-    const char *failure; /* why it is given up then; NULL: it is sent */
+    kith_time at_us;     /* When to act, unless a heartbeat or response arrives first. */
+    const char *failure; /* Why the call then fails; NULL to send it. */
 };
-/* `answered_us`: when the caller last got an answer to any call. */
+/* `response_us` is when the caller last got a response to any call. */
 struct call_plan call_errand_plan(const struct call_errand *e, struct call_traits traits,
                                   kith_time answered_us);
 

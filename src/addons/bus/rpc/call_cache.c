@@ -24,7 +24,7 @@ struct call_cache {
     struct entry_tree all;
     struct entry *oldest, *newest;
     size_t used, most;
-    struct buf key; /* of the last question */
+    struct buf key; /* The key of the last lookup. */
 };
 
 struct call_cache *call_cache_new(size_t bytes)

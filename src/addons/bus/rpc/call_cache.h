@@ -11,10 +11,10 @@
 
 struct call_cache;
 
-struct call_cache *call_cache_new(size_t bytes); /* for keys and results */
-void call_cache_free(struct call_cache *c);      /* may be given NULL */
+struct call_cache *call_cache_new(size_t bytes); /* Capacity for keys and results. */
+void call_cache_free(struct call_cache *c);      /* Accepts NULL. */
 
-/* The result as text, borrowed until the next call; empty: it is not known. */
+/* Returns the result's text, valid until the next call; empty on a miss. */
 struct bytes call_cache_get(struct call_cache *c, const char *function, const char *version,
                             const json_t *arguments);
 void call_cache_put(struct call_cache *c, const char *function, const char *version,

@@ -16,13 +16,13 @@ struct call {
     const char *id, *function;
     const json_t *with;
     size_t number;
-    struct links needs, needed_by; /* each once */
-    size_t missing;                /* results */
+    struct links needs, needed_by; /* Without duplicates. */
+    size_t missing;                /* Number of results that it still needs. */
     enum { WAITS, MADE, DONE, FAILED, SKIPPED } state;
-    bool taken; /* another call got its result */
+    bool taken; /* Another call consumed its result. */
     json_t *arguments, *result;
     char *why;
-    struct call *next; /* that can be made, or whose needs are looked at */
+    struct call *next; /* In the ready queue. */
     TREE_ENTRY(call) by_id;
 };
 
@@ -38,7 +38,7 @@ struct call_graph {
     struct call *calls;
     size_t count, ended;
     struct call_tree by_id;
-    struct call *first, **last; /* that can be made */
+    struct call *first, **last; /* The queue of ready calls. */
 };
 
 /* ---- references ---- */
@@ -63,7 +63,7 @@ static void need(struct call *c, struct call *other)
     c->missing++;
 }
 
-/* NULL: it is no string. A verbatim node (json_exact.h) may be a number. */
+/* Returns NULL unless the value is a string. A verbatim node (json_exact.h) may be a number. */
 static const char *text_of(const json_t *value)
 {
     return json_exact_token(value).len ? NULL : json_string_value(value);
@@ -81,7 +81,7 @@ static bool is_literal(const json_t *value)
     return json_object_size(value) == 1 && json_object_get(value, "$literal");
 }
 
-/* All references in a value, however deep: the same walk as replace(). */
+/* Adds a dependency for each reference in a value, at any depth. Must traverse like substitute_results(). */
 static bool find_needs(struct call_graph *g, struct call *c, const json_t *value, struct buf *why)
 {
     const json_t *id = json_object_get(value, "$result"), *at = json_object_get(value, "at");
@@ -116,7 +116,7 @@ static bool find_needs(struct call_graph *g, struct call *c, const json_t *value
     return true;
 }
 
-/* What is in a result by a JSON pointer (RFC 6901); NULL: nothing. */
+/* Resolves a JSON pointer (RFC 6901). Returns NULL if there is no such element. */
 static json_t *point(json_t *value, const char *at)
 {
     struct buf key = {0};
@@ -142,7 +142,7 @@ static json_t *point(json_t *value, const char *at)
     return *at ? NULL : value;
 }
 
-/* The value with results in the place of references; NULL: one has not what is asked of it. */
+/* Returns the value with its references replaced by results. Sets *why if a result lacks the requested element. */
 static json_t *replace(struct call_graph *g, const json_t *value, struct buf *why)
 {
     const json_t *id = json_object_get(value, "$result");
@@ -172,7 +172,7 @@ static json_t *replace(struct call_graph *g, const json_t *value, struct buf *wh
     return ret;
 }
 
-/* ---- making ---- */
+/* ---- building the graph ---- */
 
 static bool read_call(struct call_graph *g, const json_t *says, struct buf *why)
 {
@@ -210,7 +210,7 @@ static void can_be_made(struct call_graph *g, struct call *c)
     g->last = &c->next;
 }
 
-/* What it waits for and what is never free. */
+/* Returns a dependency that never becomes ready. */
 static const struct call *blocked_by(const struct call *c)
 {
     size_t i = 0;
@@ -227,14 +227,15 @@ static void tell_circle(const struct call_graph *g, struct buf *why)
     while (!c->missing)
         c++;
     for (size_t i = 0; i < g->count; i++)
-        c = blocked_by(c); /* after so many it is on the circle itself */
+        c = blocked_by(c); /* After `count` steps, c is on the cycle. */
     buf_printf(why, "these wait for each other: %s", c->id);
     for (const struct call *next = blocked_by(c); next != c; next = blocked_by(next))
         buf_printf(why, " -> %s", next->id);
     buf_printf(why, " -> %s", c->id);
 }
 
-/* Makes all of them in thought: who is never free is on a circle, or behind one. */
+/* Kahn's algorithm: a call that never becomes ready is on a cycle, or depends on one. On success, resets the ready
+ * queue. */
 static bool has_end(struct call_graph *g, struct buf *why)
 {
     size_t free = 0;
@@ -306,9 +307,9 @@ void call_graph_free(struct call_graph *g)
     mem_free(g);
 }
 
-/* ---- going on ---- */
+/* ---- execution ---- */
 
-/* Those that wait for it, directly or not, have nothing to wait for any more. */
+/* Marks all direct and indirect dependents as skipped. */
 static void skip(struct call_graph *g, const struct call *c)
 {
     for (size_t i = 0; i < c->needed_by.count; i++) {

@@ -22,27 +22,29 @@
 
 struct call_graph;
 
-/* The request stays as it is until then. NULL: *why names the call and what is wrong with it. */
+/* Keeps a reference to the request, which must not change until the graph is freed. Returns NULL if it is invalid,
+ * with the call and the error in *why. */
 struct call_graph *call_graph_new(const json_t *request, struct buf *why);
-void call_graph_free(struct call_graph *g); /* may be given NULL */
+void call_graph_free(struct call_graph *g); /* Accepts NULL. */
 
 struct call_step {
-    size_t number; /* of the call, in the order of the request */
+    size_t number; /* Index of the call in the request. */
     const char *function;
-    const json_t *arguments; /* borrowed until it has ended */
+    const json_t *arguments; /* Valid until the call has ended. */
 };
 
-/* The next call that can be made now; each comes once. False: there is none until another one has ended. */
+/* Returns each call once, when its arguments are available. Returns false if no call is ready now. */
 bool call_graph_next(struct call_graph *g, struct call_step *ret);
 
-/* How a call has ended: with a result, which is taken over, or not; those that wait for it are skipped then. */
+/* Record the outcome of a call. call_graph_done() takes ownership of `result`. After a failure, the dependent calls
+ * are skipped. */
 void call_graph_done(struct call_graph *g, size_t number, json_t *result);
 void call_graph_failed(struct call_graph *g, size_t number, const char *why);
 
 bool call_graph_ended(const struct call_graph *g); /* nothing is left to do */
 
-/* {"results": {ID: what no other call took}, "failed": {ID: why}, "skipped": {ID: why}}; the last two only where there
- * are such. */
+/* Returns {"results": {ID: result}, "failed": {ID: reason}, "skipped": {ID: reason}}. Results that another call
+ * consumed are omitted, and so are the last two members if empty. */
 json_t *call_graph_answer(const struct call_graph *g);
 
 #endif

@@ -18,7 +18,7 @@ void function_book_deinit(struct function_book *b)
     *b = (struct function_book){0};
 }
 
-/* With a NUL behind it. */
+/* The copy is NUL-terminated. */
 static struct bytes kept(struct arena *mem, struct bytes text)
 {
     return bytes_of(arena_str(mem, text), text.len);
@@ -134,7 +134,7 @@ bool function_gives(struct known_function *f, const json_t *result, struct buf *
     return allows(&f->output, f->spec.output, result, why);
 }
 
-/* Whether `wide` allows all that `narrow` does. */
+/* Whether `wide` accepts every value that `narrow` does. */
 static bool covers(struct bytes wide, struct bytes narrow, struct buf *why)
 {
     struct buf unsure = {0};
@@ -168,7 +168,7 @@ bool function_goes_on(const struct function_spec *old, const struct function_spe
 
 /* ---- OpenAPI ---- */
 
-/* References in a schema are about itself, wherever it stands: with an id of its own they stay so. */
+/* Gives a schema with references its own $id, so that they still resolve within it when it is embedded. */
 static json_t *schema_for(const struct known_function *f, struct bytes text, const char *what)
 {
     json_t *ret = text.len ? json_exact_read(text, 0, /* error= */ NULL) : json_true();

@@ -11,10 +11,10 @@
 #include <jansson.h>
 
 struct known_function {
-    struct function_spec spec; /* its texts end with a NUL */
+    struct function_spec spec; /* Its strings are NUL-terminated. */
     struct bytes service;
-    bool by_program; /* `run: {function: ...}`; only function_book_read() knows it */
-    struct json_schema *input, *output; /* NULL: not read yet, or none */
+    bool by_program; /* Served by `run: {function: ...}`. Only function_book_read() sets this. */
+    struct json_schema *input, *output; /* NULL if not parsed yet, or absent. */
 };
 
 struct function_book {
@@ -26,28 +26,29 @@ struct function_book {
 void function_book_deinit(struct function_book *b);
 void function_book_add(struct function_book *b, struct bytes service,
                        const struct function_spec *spec);
-/* As ${messages.functions} and ${messages.callable} have them.
- * False: it is not that. *service is in the book's memory. */
+/* Parses the format of ${messages.functions} and ${messages.callable}. Returns false if the text is invalid or lists
+ * no function. *service is allocated in b->mem. */
 bool function_book_read(struct function_book *b, struct bytes text, const char **service);
 
-struct known_function *function_book_find(const struct function_book *b,
-                                          struct bytes name); /* or NULL */
+/* NULL if unknown. */
+struct known_function *function_book_find(const struct function_book *b, struct bytes name);
 
-/* It may be called once more when nobody knows whether it was done. NULL: it is not known, so it may not. */
+/* Whether a call with an unknown outcome may be retried. False if `f` is NULL. */
 bool function_may_repeat(const struct known_function *f);
 
-/* False: *why names the place and the rule. */
+/* Validate against the schemas. Return false with the location and the violated rule in *why. */
 bool function_takes(struct known_function *f, const json_t *arguments, struct buf *why);
 bool function_gives(struct known_function *f, const json_t *result, struct buf *why);
 
 /*
- * Whether callers of this one are served by the next version, too: it takes all that this one took, and gives nothing
- * that this one did not. False: *why has an example. What cannot be told counts as served.
+ * Whether `next` is backward compatible: it accepts all input that `old` accepts, and returns only results that `old`
+ * could. Otherwise *why has a counterexample. Undecidable cases count as compatible.
  */
 bool function_goes_on(const struct function_spec *old, const struct function_spec *next,
                       struct buf *why);
 
-/* An OpenAPI document (3.1) with a path for each, as a gateway would have them: POST /shop.price. A new reference. */
+/* Returns a new OpenAPI 3.1 document with one path per function, as an HTTP gateway would serve it: POST
+ * /shop.price. */
 json_t *function_book_openapi(const struct function_book *b);
 
 #endif

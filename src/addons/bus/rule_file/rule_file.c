@@ -91,7 +91,7 @@ static uint32_t read_pairs(struct schema_context *c, const struct schema_key *ke
         return 0;
     }
     for (const struct yaml_node *item = node->items; item; item = item->next) {
-        if (item->kind == YAML_NULL) { /* {n: default(state.n, 0)} is two to YAML */
+        if (item->kind == YAML_NULL) { /* YAML splits {n: default(state.n, 0)} at the comma. */
             schema_refuse(
                 c, key, item->key_at,
                 "has no value here: inside braces, an expression with a comma needs \"quotes\"");
@@ -125,7 +125,7 @@ static void read_folds(struct schema_context *c, const struct schema_key *key,
     t->folds_n = read_pairs(c, key, node, t->folds, RULE_SETS_MAX);
 }
 
-/* Its results are the bucket's values, which clients of the bus read by their keys. */
+/* The rule's results become the bucket's values, which clients of the bus read by key. */
 static void read_bucket(struct schema_context *c, const struct schema_key *key,
                         const struct yaml_node *node, void *field)
 {
@@ -188,7 +188,7 @@ static void read_words(struct schema_context *c, const struct schema_key *key,
                       "have at most 8 words");
 }
 
-/* ---- maps in the map ---- */
+/* ---- nested maps ---- */
 
 #define FIELD(name) .offset = offsetof(struct rule_text, name)
 
@@ -342,9 +342,9 @@ static const struct schema_key rule_keys[] = {
 };
 static const struct schema rule_schema = {"a rule", "", rule_keys, SCHEMA_COUNT(rule_keys)};
 
-/* ---- what is wrong with it ---- */
+/* ---- validation ---- */
 
-/* The value of a key, or of one in a map behind a dot: set.total, route.shop.big. */
+/* Finds a key, or a nested key after a dot: set.total, route.shop.big. */
 static const struct yaml_node *find(const struct yaml_node *map, const char *key)
 {
     const char *dot = strchr(key, '.');
@@ -359,7 +359,7 @@ static const struct yaml_node *find(const struct yaml_node *map, const char *key
     return NULL;
 }
 
-/* `set.total` may also stand for make. */
+/* An error about `set.total` may refer to `make`. */
 static const struct yaml_node *find_wrong(const struct yaml_node *map, const char *key,
                                           struct arena *mem)
 {
@@ -401,7 +401,7 @@ struct cursor { /* the start of a line */
     uint32_t line;
 };
 
-/* The lines of the document that has this one: from one --- to the next. The search goes on from the cursor. */
+/* Returns the document that contains `line`, from one --- to the next. The search continues from the cursor. */
 static struct bytes source_of(struct bytes text, uint32_t line, struct cursor *cursor)
 {
     size_t from = cursor->offset, at = from;
@@ -420,7 +420,7 @@ static struct bytes source_of(struct bytes text, uint32_t line, struct cursor *c
     return bytes_of(text.data + from, at - from);
 }
 
-/* It would go in circles. */
+/* Rejects a rule whose output matches its own input. */
 static void check_circle(struct schema_context *c, const struct yaml_node *map,
                          const struct rule_spec *spec)
 {

@@ -18,18 +18,19 @@
 #include "addons/bus/rules/rule.h"
 #include "formats/spec/errors.h"
 
-#define RULE_FILE_MAX 64 /* rules of one text */
+#define RULE_FILE_MAX 64 /* Rules per file. */
 
 struct rule_spec {
     struct bytes name;
     const struct bytes *from;
     uint32_t from_n;
-    struct bytes bucket; /* of `state`: where each key has its own, for all to read */
+    struct bytes bucket; /* For `state`: the KV bucket that publishes each key's state. */
     struct rule_text text;
-    struct bytes source; /* its document */
+    struct bytes source; /* The rule's YAML document. */
 };
 
-/* How many there are, in `mem`. 0, or SPEC_BAD: the errors say why; what is right has been tried by rule_prepare(). */
+/* Parses the rules into `mem`, and validates each with rule_prepare(). Returns 0, or SPEC_BAD with the reasons in
+ * `errors`. */
 int rule_file_read(const struct rule_spec **ret, size_t *ret_n, struct bytes text,
                    struct arena *mem, struct spec_errors *errors);
 

@@ -29,7 +29,7 @@ static const int64_t powers[PLACES + 1] = {1,
 
 /* ---- rounding ---- */
 
-static wide without(wide digits, int places) /* 0 to 18 of them, halves away from zero */
+static wide without(wide digits, int places) /* 0 to 18; rounds halves away from zero. */
 {
     wide half = powers[places] / 2;
 
@@ -60,7 +60,7 @@ static bool fit(struct decimal *ret, wide digits, int exponent)
     return exponent <= DECIMAL_EXPONENT_MAX;
 }
 
-/* Without zeros behind, so that a number has one form. */
+/* Strips trailing zeros, which gives each number a unique form. */
 static struct decimal shortest(struct decimal d)
 {
     while (d.digits && d.digits % 10 == 0) {
@@ -104,13 +104,13 @@ bool decimal_read(struct decimal *ret, struct bytes text)
 
         if (c == '.' && !point && digits) {
             point = true;
-            digits = 0; /* one behind the point, too */
+            digits = 0; /* A digit is required after the point too. */
             continue;
         }
         if (c < '0' || c > '9')
             break;
         digits++;
-        if (n > DECIMAL_DIGITS_MAX) { /* enough to round by */
+        if (n > DECIMAL_DIGITS_MAX) { /* Further digits do not affect rounding. */
             exponent += !point;
             continue;
         }
@@ -137,7 +137,7 @@ void decimal_write(struct buf *out, struct decimal d)
     do
         text[n++] = (char)('0' + left % 10);
     while (left /= 10);
-    int point = (int)n + d.exponent; /* digits in front of it */
+    int point = (int)n + d.exponent; /* Digits before the decimal point. */
 
     if (point > 21 || point < -6) {
         buf_byte(out, (uint8_t)text[--n]);
@@ -163,7 +163,7 @@ void decimal_write(struct buf *out, struct decimal d)
 
 /* ---- arithmetic ---- */
 
-/* Both by one exponent, if they have digits in common at all. */
+/* Scales both to the smaller exponent. Returns false if their digits do not overlap. */
 static bool align(struct decimal a, struct decimal b, wide *ret_a, wide *ret_b, int *exponent)
 {
     if (a.exponent < b.exponent)
@@ -188,7 +188,7 @@ int decimal_compare(struct decimal a, struct decimal b)
         return (a.digits > b.digits) - (a.digits < b.digits);
     if (align(a, b, &left, &right, &exponent))
         return (left > right) - (left < right);
-    /* That with the larger exponent is larger in size than any of 18 digits, since it is not 0. */
+    /* The number with the larger exponent is not 0, so it has the larger magnitude. */
     const struct decimal *large = a.exponent > b.exponent ? &a : &b;
     int sign = large->digits > 0 ? 1 : -1;
 
@@ -205,7 +205,7 @@ bool decimal_add(struct decimal *ret, struct decimal a, struct decimal b)
     struct decimal large = a.exponent > b.exponent ? a : b;
     struct decimal small = a.exponent > b.exponent ? b : a;
 
-    /* Of the smaller one counts what is left above the last digit that the sum can have. */
+    /* Round the smaller operand to the precision of the sum. */
     left = (wide)large.digits * powers[PLACES];
     exponent = large.exponent - PLACES;
     int places = exponent - small.exponent;
@@ -228,7 +228,7 @@ bool decimal_divide(struct decimal *ret, struct decimal a, struct decimal b)
 {
     if (!b.digits)
         return false;
-    b = shortest(b); /* 18 more digits are then as many as the result has, and one to round by */
+    b = shortest(b); /* Keeps the divisor small, so that the quotient gets more digits. */
     wide n = (wide)a.digits * powers[PLACES], rest = n % b.digits, q = n / b.digits;
     int exponent = a.exponent - b.exponent - PLACES;
 
@@ -253,7 +253,7 @@ bool decimal_remainder(struct decimal *ret, struct decimal a, struct decimal b)
     if (align(a, b, &left, &right, &exponent))
         return fit(ret, left % right, exponent);
     *ret = a;
-    return a.exponent < b.exponent; /* all of it is left */
+    return a.exponent < b.exponent; /* If |a| < |b|, the remainder is a. */
 }
 
 struct decimal decimal_round(struct decimal d, int decimals)

@@ -11,28 +11,29 @@
 #define DECIMAL_EXPONENT_MAX 320
 #define DECIMAL_DIGITS_MAX   INT64_C(999999999999999999)
 
-struct decimal { /* a zeroed one is 0; one number may have several forms */
+struct decimal { /* A zeroed struct is 0. Values are not normalized. */
     int64_t digits;
     int32_t exponent;
 };
 
 struct decimal decimal_of(int64_t n);
-/* As JSON writes numbers: -12.5e3. False: it is none, or out of range. */
+/* Parses a JSON number such as -12.5e3. Returns false if it is invalid or out of range. */
 bool decimal_read(struct decimal *ret, struct bytes text);
-void decimal_write(struct buf *out, struct decimal d); /* the same number has the same text */
+void decimal_write(struct buf *out, struct decimal d); /* Equal numbers give the same text. */
 
 int decimal_compare(struct decimal a, struct decimal b); /* < 0, 0, > 0 */
 bool decimal_add(struct decimal *ret, struct decimal a, struct decimal b);
 struct decimal decimal_negate(struct decimal d);
 bool decimal_multiply(struct decimal *ret, struct decimal a, struct decimal b);
-bool decimal_divide(struct decimal *ret, struct decimal a, struct decimal b); /* by 0: false */
-/* What is left of a / b, with the sign of a, as in C. False: b is 0, or a so much larger that it has no such digits. */
+bool decimal_divide(struct decimal *ret, struct decimal a, struct decimal b); /* False if b is 0. */
+/* The remainder of a / b, with the sign of a, as in C. Returns false if b is 0, or if a's exponent exceeds b's by
+ * more than 18. */
 bool decimal_remainder(struct decimal *ret, struct decimal a, struct decimal b);
 
-/* Rounded to so many decimals (-18 to 18; -2: to hundreds). */
+/* Rounds to `decimals` places (-18 to 18); -2 rounds to hundreds. */
 struct decimal decimal_round(struct decimal d, int decimals);
 struct decimal decimal_floor(struct decimal d);
-/* Without its decimals. False: out of range. */
+/* Truncates toward zero. Returns false if the result is out of range. */
 bool decimal_whole(int64_t *ret, struct decimal d);
 
 #endif

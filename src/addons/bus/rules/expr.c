@@ -1,4 +1,4 @@
-/* Reads expressions, by recursive descent. */
+/* A recursive descent parser that compiles expressions to steps of a stack machine. */
 #include "addons/bus/rules/expr_words.h"
 
 #include <string.h>
@@ -10,7 +10,7 @@ static int expect(struct parser *p, const char *sign, const char *why)
 
 /* ---- steps ---- */
 
-/* `grows`: the values that it leaves, without those that it takes. */
+/* `grows` is the step's net change of the stack height. */
 static int put(struct parser *p, struct step s, int grows)
 {
     p->height += grows;
@@ -37,7 +37,7 @@ static int put_constant(struct parser *p, struct value v)
 
 /* ---- values ---- */
 
-/* 1.5, or 15m in milliseconds. */
+/* Parses a number such as 1.5, or a duration such as 15m into milliseconds. */
 static int read_number(struct parser *p, struct value *ret)
 {
     static const struct {
@@ -67,7 +67,7 @@ static int read_number(struct parser *p, struct value *ret)
     return words_refuse(p, "invalid number; durations are written 10ms, 5s, 15m, 2h or 1d");
 }
 
-/* 0; 1: refused; -1: it is none. */
+/* Returns 0, 1 on error, or -1 if the token is not a literal. */
 static int read_literal(struct parser *p, struct value *ret)
 {
     *ret = (struct value){0};
@@ -92,7 +92,7 @@ static bool same_field(const struct json_field *a, const struct json_field *b)
     return same;
 }
 
-/* order.lines["unit-price"] by its names. What begins with @ is no field of the message: names_n is 0. */
+/* Splits a path such as order.lines["unit-price"] into names. A name with @ is metadata, and gets names_n 0. */
 static int split(struct parser *p, const struct token *word, struct json_field *f)
 {
     struct bytes t = word->text;
@@ -169,7 +169,8 @@ uint32_t expr_find(const struct expr_scope *scope, const char *name)
 
 static int parse_or(struct parser *p);
 
-/* One within another has its steps behind the other's, until they are copied. */
+/* Parses a complete expression. A nested expression puts its steps after those of the outer one, until they are
+ * copied. */
 static int parse_whole(struct parser *p, const struct expr **ret)
 {
     p->steps += p->steps_n;
@@ -186,7 +187,7 @@ static int parse_whole(struct parser *p, const struct expr **ret)
     return 0;
 }
 
-/* Its argument is an expression about each message. */
+/* The argument is evaluated for each message, in the scope `each`. */
 static int parse_tally(struct parser *p, size_t kind)
 {
     struct parser outer = *p;
@@ -256,7 +257,7 @@ static int parse_call(struct parser *p, const struct token *name)
         arena_printf(p->scope->mem, "there is no function " BYTES_FMT "()", BYTES_ARG(name->text)));
 }
 
-/* ---- operators, from what binds most ---- */
+/* ---- operators, highest precedence first ---- */
 
 static int parse_operand(struct parser *p)
 {
@@ -321,7 +322,7 @@ static int parse_sum(struct parser *p)
     return 0;
 }
 
-/* ["a", 2] behind `in`, without its first bracket. */
+/* Parses a list literal after `in`. The opening bracket is already consumed. */
 static int parse_list(struct parser *p)
 {
     struct value *values = arena_array(p->scope->mem, EXPR_STEPS_MAX, sizeof(*values));
@@ -354,7 +355,7 @@ static int parse_in(struct parser *p)
 
     if (words_take(p, "["))
         return parse_list(p);
-    if (t.kind == TOKEN_WORD && t.text.data[0] == '[') { /* ["one"], which is a field elsewhere */
+    if (t.kind == TOKEN_WORD && t.text.data[0] == '[') { /* The lexer reads ["one"] as a field. */
         p->at = t.at + 1;
         words_next(p);
         return parse_list(p);
@@ -421,7 +422,7 @@ static int parse_not(struct parser *p)
     return bad || (any && (put_code(p, negated ? STEP_NOT : STEP_TRUTH, 0)));
 }
 
-/* A joined by `word` with B: what A makes certain stays, else the result is whether B is true. */
+/* Parses `and` or `or`, with a short-circuit jump over the right operand. */
 static int parse_join(struct parser *p, const char *word, enum step_code code,
                       int (*inner)(struct parser *))
 {

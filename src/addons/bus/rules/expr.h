@@ -43,38 +43,41 @@ enum tally_kind {
 
 struct expr_tally {
     enum tally_kind kind;
-    const struct expr *of; /* TALLY_COUNT: which messages; NULL: all */
+    /* The argument. For AGG_COUNT, a condition, or NULL to count all messages. */
+    const struct expr *of;
 };
 
-/* What several expressions about the same messages share. The caller sets `mem`, where they live, and what else it
- * wants. */
+/* Shared by the expressions that are evaluated on the same messages. The caller sets `mem`, which holds the
+ * expressions, and optionally `each`, `meta` and `names`. */
 struct expr_scope {
     struct arena *mem;
-    struct json_field fields[JSON_FIELDS_MAX]; /* that they name */
+    struct json_field fields[JSON_FIELDS_MAX]; /* The fields that the expressions refer to. */
     uint32_t fields_n;
-    struct expr_scope *each; /* the messages of a window; NULL: there are no tallies */
+    struct expr_scope *each; /* The scope of aggregate arguments; NULL forbids aggregates. */
     struct expr_tally tallies[EXPR_TALLIES_MAX];
     uint32_t tallies_n;
-    const char *const *about; /* names like @time that there are, NULL at the end; NULL: none */
-    const char *const *names; /* the only fields that there are, NULL at the end; NULL: any */
+    const char *const *about; /* Allowed names such as @time, NULL-terminated; NULL for none. */
+    const char *const *names; /* Allowed fields, NULL-terminated; NULL for any. */
 };
 
 struct expr_error {
-    size_t at; /* bytes from the beginning of the text */
+    size_t at; /* Byte offset in the text. */
     const char *why;
 };
 
-/* 0; or 1 and *error. `text` is borrowed for as long as the expression is used. */
+/* Returns 0, or 1 with *error set. `text` must outlive the expression. */
 int expr_parse(const struct expr **ret, struct bytes text, struct expr_scope *scope,
                struct expr_error *error);
 
-/* A time as a number of milliseconds since 1970: such a number, or a text like 2026-12-24T19:28:00+01:00 (RFC 3339). */
+/* Converts an RFC 3339 string, such as 2026-12-24T19:28:00+01:00, to milliseconds since 1970. Returns a number
+ * unchanged, and null for anything else. */
 struct value expr_time(const struct value *v);
 
-/* Where among the scope's fields a name like @time is; UINT32_MAX: nobody asks for it. */
+/* Returns the index of a name such as @time in the scope's fields; UINT32_MAX if no expression uses it. */
 uint32_t expr_find(const struct expr_scope *scope, const char *name);
 
-/* `fields` and `tallies` are as the scope has them. The result may point into what it was made of, and `mem`. */
+/* Evaluates an expression. `fields` and `aggs` are indexed as in its scope. The result may point into the inputs or
+ * into `mem`. */
 struct value expr_value(const struct expr *e, const struct value *fields,
                         const struct value *tallies, struct arena *mem);
 bool expr_true(const struct expr *e, const struct value *fields, struct arena *mem);

@@ -1,4 +1,4 @@
-/* The functions of expressions: args are as many as the table says, what was not given is null. */
+/* The built-in functions of expressions. Each gets its maximum number of arguments; omitted ones are null. */
 #include "addons/bus/rules/expr_internal.h"
 #include "lib/calendar/civil.h"
 
@@ -30,7 +30,7 @@ static struct value upper(const struct value *args, struct arena *mem)
     return with_case(args, 'a', mem);
 }
 
-/* Characters of a text, items of a list, members. */
+/* Counts the characters of a string, the items of a list, or the members of an object. */
 static struct value length(const struct value *args, struct arena *mem)
 {
     struct bytes name;
@@ -117,7 +117,7 @@ static struct value time_of(const struct value *args, struct arena *mem)
 
 /* ---- choices ---- */
 
-/* The nth of those with dots between, from 1: word(@subject, 2). */
+/* Returns the nth dot-separated token, from 1: word(@subject, 2). */
 static struct value word(const struct value *args, struct arena *mem)
 {
     struct bytes t = args[0].text;

@@ -4,22 +4,22 @@
 #include "addons/bus/rules/expr.h"
 
 enum step_code {
-    STEP_CONSTANT, /* values[0] */
-    STEP_FIELD,    /* n */
-    STEP_TALLY,    /* n */
-    /* Joins: what is certain stays, and the rest is passed over, up to the step n. */
+    STEP_CONSTANT, /* Pushes values[0]. */
+    STEP_FIELD,    /* Pushes field n. */
+    STEP_TALLY,    /* Pushes aggregate n. */
+    /* Short circuit: if the top value decides the result, jump to step n; otherwise pop it. */
     STEP_AND,
     STEP_OR,
-    STEP_TRUTH, /* true or false */
+    STEP_TRUTH, /* Converts to a boolean. */
     STEP_NOT,
     STEP_EQUAL,
     STEP_LESS,
     STEP_LESS_EQUAL,
     STEP_MORE,
     STEP_MORE_EQUAL,
-    STEP_IN,       /* the value below in what is above it */
-    STEP_CONTAINS, /* the other way round */
-    STEP_ONE_OF,   /* n values */
+    STEP_IN,       /* Whether the left operand is in the right one. */
+    STEP_CONTAINS, /* Whether the right operand is in the left one. */
+    STEP_ONE_OF,   /* Whether the operand is among the n `values`. */
     STEP_LIKE,
     STEP_EMPTY,
     STEP_NULL,
@@ -29,7 +29,7 @@ enum step_code {
     STEP_DIVIDE,
     STEP_REMAINDER,
     STEP_NEGATE,
-    STEP_CALL, /* function n */
+    STEP_CALL, /* Calls expr_functions[n]. */
 };
 
 struct step {
@@ -47,10 +47,10 @@ struct expr {
 
 struct expr_function {
     const char *name;
-    unsigned least, most; /* arguments */
-    /* In the place of the first; those that are not there are null. */
+    unsigned least, most;
+    /* Gets max_args values; omitted arguments are null. */
     struct value (*run)(const struct value *args, struct arena *mem);
 };
-extern const struct expr_function expr_functions[]; /* a NULL name ends them */
+extern const struct expr_function expr_functions[]; /* Terminated by a NULL name. */
 
 #endif

@@ -1,4 +1,4 @@
-/* Runs what expr.c has read: a loop over steps, with a stack whose height is known to suffice. */
+/* Evaluates the steps that expr.c compiled. The parser has checked that they fit the stack. */
 #include "addons/bus/rules/expr_internal.h"
 
 #include <assert.h>
@@ -9,17 +9,16 @@ static bool is_true(const struct value *v)
     return v->kind == VALUE_BOOL && v->truth;
 }
 
-/* ---- texts ---- */
+/* ---- strings ---- */
 
-/* Where a part begins; SIZE_MAX: nowhere. */
+/* Knuth-Morris-Pratt search, in linear time. Returns the offset of `part`, or SIZE_MAX. */
 static size_t find(struct bytes text, struct bytes part, struct arena *mem)
 {
     if (part.len > text.len)
         return SIZE_MAX;
     if (!part.len)
         return 0;
-    uint32_t *back =
-        arena_array(mem, part.len, sizeof(*back)); /* as many bytes fit again after a difference */
+    uint32_t *back = arena_array(mem, part.len, sizeof(*back)); /* The KMP failure function. */
 
     for (uint32_t i = 1, n = 0; i < part.len; i++) {
         while (n && part.data[i] != part.data[n])
@@ -37,13 +36,12 @@ static size_t find(struct bytes text, struct bytes part, struct arena *mem)
     return SIZE_MAX;
 }
 
-/* By Knuth, Morris and Pratt: in time by their lengths. */
 static bool text_has(struct bytes text, struct bytes part, struct arena *mem)
 {
     return find(text, part, mem) != SIZE_MAX;
 }
 
-/* `*` is any number of bytes. */
+/* `*` matches any number of bytes. */
 static bool text_like(struct bytes text, struct bytes pattern, struct arena *mem)
 {
     bool first = true;
@@ -53,7 +51,7 @@ static bool text_like(struct bytes text, struct bytes pattern, struct arena *mem
         struct bytes part =
             bytes_of(pattern.data, star ? (size_t)(star - pattern.data) : pattern.len);
 
-        if (!star) /* the last part stands at the end */
+        if (!star) /* The last part must match the end. */
             return first
                        ? bytes_equal(text, part)
                        : text.len >= part.len &&
@@ -85,7 +83,7 @@ static struct value joined(const struct value *a, const struct value *b, struct 
 
 /* ---- operators ---- */
 
-/* An item of a list, the name of a member, a part of a text. */
+/* Whether `v` is an item of a list, a member name of an object, or a substring of a string. */
 static bool is_in(const struct value *v, const struct value *all, struct arena *mem)
 {
     struct bytes name;
@@ -160,7 +158,6 @@ static struct value compute(enum step_code code, const struct value *a, const st
     return done ? ret : (struct value){0};
 }
 
-/* Of two values, in the place of the first. */
 static struct value join(enum step_code code, const struct value *a, const struct value *b,
                          struct arena *mem)
 {
@@ -184,7 +181,6 @@ static struct value join(enum step_code code, const struct value *a, const struc
     }
 }
 
-/* Of one value, in its place. */
 static struct value change(const struct step *s, const struct value *v, struct arena *mem)
 {
     switch (s->code) {
@@ -208,8 +204,7 @@ static struct value change(const struct step *s, const struct value *v, struct a
 struct value expr_value(const struct expr *e, const struct value *fields,
                         const struct value *tallies, struct arena *mem)
 {
-    struct value stack[STACK_MAX + 1] = {{0}},
-                                   *top = stack; /* top: the last one; stack[0] is none */
+    struct value stack[STACK_MAX + 1] = {{0}}, *top = stack; /* stack[0] is unused. */
 
     for (size_t i = 0; i < e->steps_n; i++) {
         const struct step *s = &e->steps[i];

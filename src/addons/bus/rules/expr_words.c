@@ -1,4 +1,4 @@
-/* Takes an expression apart. The way in which it does is that of Consul's filters (src/api/consul/filter.c). */
+/* Tokenizes an expression, in the same way as Consul's filters (src/api/consul/filter.c). */
 #include "addons/bus/rules/expr_words.h"
 
 #include "lib/base/ascii.h"
@@ -18,7 +18,7 @@ int words_refuse(struct parser *p, const char *why)
     return words_refuse_at(p, p->token.at, why);
 }
 
-/* ---- words ---- */
+/* ---- tokens ---- */
 
 static bool is_letter(uint8_t c)
 {
@@ -51,7 +51,7 @@ static size_t word_end(const struct parser *p, size_t from)
     return at;
 }
 
-/* Digits, with a point, an exponent or a unit behind. */
+/* A number may have a decimal point, an exponent or a unit. */
 static size_t number_end(const struct parser *p, size_t at)
 {
     const uint8_t *s = p->text.data;

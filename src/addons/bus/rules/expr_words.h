@@ -7,28 +7,29 @@ enum token_kind { TOKEN_END, TOKEN_WORD, TOKEN_NUMBER, TOKEN_QUOTED, TOKEN_SIGN,
 
 struct token {
     enum token_kind kind;
-    struct bytes text; /* of a quoted one what is inside */
+    struct bytes text; /* For a quoted token, the contents. */
     size_t at;
 };
 
 struct parser {
     struct bytes text;
     size_t at;
-    struct token token; /* the next one */
+    struct token token; /* The lookahead. */
     struct expr_scope *scope;
-    struct step
-        *steps; /* of the expression that is being read: all have EXPR_STEPS_MAX places together */
+    /* Of the current expression. Nested expressions share one buffer of EXPR_STEPS_MAX. */
+    struct step *steps;
     size_t steps_n, all_n;
-    int depth, height; /* of parentheses; of the stack */
+    int depth, height; /* Nesting depth and stack height. */
     struct expr_error *error;
 };
 
-/* 1. The first reason counts: what is wrong later follows from it. */
+/* Records an error and returns 1. Only the first error is kept, because later ones follow from it. */
 int words_refuse_at(struct parser *p, size_t at, const char *why);
-int words_refuse(struct parser *p, const char *why); /* at the next token */
+int words_refuse(struct parser *p, const char *why); /* At the lookahead token. */
 
 void words_next(struct parser *p);
-bool words_is(const struct parser *p, const char *text); /* a name or a sign, not in quotes */
-bool words_take(struct parser *p, const char *text);     /* it is, and was passed over */
+/* Whether the lookahead is this unquoted word or symbol. */
+bool words_is(const struct parser *p, const char *text);
+bool words_take(struct parser *p, const char *text); /* Consumes the lookahead if it matches. */
 
 #endif

@@ -2,14 +2,15 @@
 
 #define EXACT_DIGITS  18
 #define EXACT_PLACES  300 /* well within DECIMAL_EXPONENT_MAX */
-#define PLAIN_PLACES  21  /* decimal_write() uses an exponent beyond so many */
+#define PLAIN_PLACES  21  /* decimal_write() uses an exponent beyond this. */
 #define EXPONENT_MOST INT64_C(1000000000000000)
 
-struct numeral {         /* 0.DIGITS * 10^point */
-    struct bytes digits; /* from the first to the last that is not 0; the point may be among them */
+struct numeral { /* 0.DIGITS * 10^point */
+    /* From the first to the last nonzero digit; may contain the decimal point. */
+    struct bytes digits;
     int64_t count, point;
     int sign;
-    bool integer; /* as it is written */
+    bool integer; /* Written without a fraction or exponent. */
 };
 
 static int64_t read_exponent(struct bytes text, size_t at)
@@ -53,7 +54,7 @@ static struct numeral read_numeral(struct bytes text)
     return ret;
 }
 
-/* Takes the next digit; 0 when there is none left. */
+/* Consumes the next digit; returns '0' when none is left. */
 static uint8_t take_digit(struct bytes *digits)
 {
     size_t point = digits->len && digits->data[0] == '.';

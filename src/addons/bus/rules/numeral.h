@@ -12,7 +12,7 @@ bool numeral_is_long(struct bytes text);
 
 int numeral_compare(struct bytes a, struct bytes b); /* < 0, 0, > 0 */
 
-/* The same number has the same text, which is that of decimal_write() where a decimal holds it. */
+/* Writes the canonical form, which equals that of decimal_write() if the number fits a decimal. */
 void numeral_write(struct buf *out, struct bytes text);
 
 #endif

@@ -17,7 +17,7 @@ static int refuse(const struct preparing *p, const char *key, size_t at, const c
     return 1;
 }
 
-/* A text that is not given makes no expression. */
+/* An empty text gives a NULL expression. */
 static int read(const struct preparing *p, const struct expr **ret, const char *key,
                 struct bytes text, struct expr_scope *scope)
 {
@@ -29,7 +29,7 @@ static int read(const struct preparing *p, const struct expr **ret, const char *
     return refuse(p, key, error.at, error.why);
 }
 
-/* ---- what it is ---- */
+/* ---- mode and validation ---- */
 
 static enum rule_mode mode_of(const struct rule_text *t)
 {
@@ -156,7 +156,7 @@ static int read_sets(const struct preparing *p)
     return 0;
 }
 
-/* shop.{country}.orders */
+/* Compiles a template such as shop.{country}.orders. */
 static int read_subject(const struct preparing *p, struct rule_target *ret, const char *key,
                         struct bytes text)
 {

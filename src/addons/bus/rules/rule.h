@@ -23,16 +23,17 @@
 #define RULE_SETS_MAX    32
 #define RULE_ROUTES_MAX  16
 #define RULE_SOURCES_MAX 8
-#define RULE_WORDS_MAX   8    /* of a command */
-#define RULE_PARTS_MAX   16   /* of a subject with {fields} */
-#define RULE_OVERLAP_MAX 1000 /* windows that a message is in */
+#define RULE_WORDS_MAX   8    /* Words of a command. */
+#define RULE_PARTS_MAX   16   /* Parts of a subject with {fields}. */
+#define RULE_OVERLAP_MAX 1000 /* Sliding windows that contain one message. */
 #define RULE_LONGEST_MS  (INT64_C(366) * 86400000)
 
-struct rule_pair { /* of a set: a field and its value; of a route: a condition and its subject */
+/* In `set`, a field and its expression. In a route, a subject and its condition. */
+struct rule_pair {
     struct bytes name, text;
 };
 
-struct rule_text { /* empty, 0 or false: not given */
+struct rule_text { /* The rule as written. Omitted fields are empty, 0 or false. */
     struct bytes where, time, key;
     struct rule_pair sets[RULE_SETS_MAX];
     uint32_t sets_n;
@@ -41,26 +42,26 @@ struct rule_text { /* empty, 0 or false: not given */
     uint32_t folds_n;
     int64_t size_ms, every_ms, gap_ms;
     struct bytes top;
-    struct rule_pair sides[2]; /* the sides' names */
+    struct rule_pair sides[2]; /* The name and condition of each side of a join. */
     bool once;                 /* one pair for each key and window */
     struct bytes first, then, without;
     int64_t within_ms;
     struct bytes having;
-    struct rule_pair routes[RULE_ROUTES_MAX]; /* the first that is true */
+    struct rule_pair routes[RULE_ROUTES_MAX]; /* The first match wins. */
     uint32_t routes_n;
-    struct bytes to;   /* else: a subject, in which {country} is a field of the result */
-    struct bytes call; /* such a subject, which is asked: what it answers goes on */
-    struct bytes words[RULE_WORDS_MAX]; /* a command of `kith`, in which {id} is a field, too */
+    struct bytes to;   /* The default subject; {country} inserts a field of the result. */
+    struct bytes call; /* A subject template for an RPC call, whose response becomes the result. */
+    struct bytes words[RULE_WORDS_MAX]; /* A command of `kith`, also with {fields}. */
     uint32_t words_n;
-    struct bytes late_to; /* what came too late, or from the future */
-    int64_t late_ms;      /* for which windows wait for messages that others have overtaken */
-    int64_t ahead_ms;     /* by how much a message's clock may be wrong */
-    int64_t idle_ms;      /* after which nobody waits for a source that is silent */
+    struct bytes late_to; /* Subject for late messages and those with invalid times. */
+    int64_t late_ms;      /* Allowed lateness of out-of-order messages. */
+    int64_t ahead_ms;     /* How far a message's time may be in the future. */
+    int64_t idle_ms; /* A source that is silent for this long no longer holds back the watermark. */
 };
 
 enum rule_mode { RULE_EACH, RULE_WINDOW, RULE_TOP, RULE_JOIN, RULE_PATTERN, RULE_STATE };
 
-struct rule_part { /* of a subject: a text, or a value */
+struct rule_part { /* Part of a template: literal text or an expression. */
     struct bytes text;
     const struct expr *value;
 };
@@ -74,10 +75,10 @@ struct rule_target {
 struct rule {
     enum rule_mode mode;
     struct rule_text text;
-    struct expr_scope messages; /* what each expression is about */
-    struct expr_scope bases;    /* results before `set` */
+    struct expr_scope messages; /* Scope of expressions on input messages. */
+    struct expr_scope bases;    /* Scope of results before `set`. */
     struct expr_scope results;
-    struct expr_scope *sets_of; /* messages, or bases */
+    struct expr_scope *sets_of; /* The scope of `set`: `messages` or `bases`. */
     const struct expr *where, *time, *key, *top, *sides[2], *first, *then, *without, *having;
     const struct expr *sets[RULE_SETS_MAX], *folds[RULE_SETS_MAX];
     struct rule_target targets[RULE_ROUTES_MAX + 1];
@@ -87,11 +88,12 @@ struct rule {
 
 struct rule_error {
     const char *key; /* where, set.total, pattern.first, ...; in the arena */
-    size_t at;       /* bytes from the beginning of its text */
+    size_t at;       /* Byte offset in that key's text. */
     const char *why;
 };
 
-/* 0; or 1 and *error. All in `mem`; texts are borrowed for as long. `ret` may not be moved. */
+/* Compiles a rule into `mem`. Returns 0, or 1 with *error set. The strings of `text` must outlive the rule, and *ret
+ * must not be moved. */
 int rule_prepare(struct rule *ret, const struct rule_text *text, struct arena *mem,
                  struct rule_error *error);
 

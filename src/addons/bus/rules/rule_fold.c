@@ -1,7 +1,7 @@
-/* States: of each key an object, which its messages change in the order in which they come. */
+/* Keyed state: one object per key, which the key's messages update in order of arrival. */
 #include "addons/bus/rules/rule_run_internal.h"
 
-/* The message, with the state as one more member. */
+/* Returns the message with an additional member `state`. */
 static struct bytes with_state(struct rule_run *run, struct bytes message, const struct pane *pane)
 {
     struct bytes state = pane->held ? pane->held->payload : bytes_str("null"), name;
@@ -18,14 +18,14 @@ static struct bytes with_state(struct rule_run *run, struct bytes message, const
                                   empty ? "" : ", ", BYTES_ARG(state)));
 }
 
-/* A field that a message gives no value keeps the one that it had: else one odd message would wipe a balance. */
+/* A field that evaluates to null keeps its previous value. Otherwise one malformed message could erase a balance. */
 static struct bytes without_gaps(struct rule_run *run, struct bytes next, const struct pane *pane)
 {
     struct bytes name, raw, former_name, former;
     size_t at = 0, former_at = 0, copied = 0;
     struct buf ret = {0};
 
-    /* Both have the fields of the rule, in its order. */
+    /* Both objects have the rule's fields in the same order. */
     while (pane->held && json_next_raw(next, &at, &name, &raw, &run->mem) &&
            json_next_raw(pane->held->payload, &former_at, &former_name, &former, &run->mem)) {
         if (!bytes_equal_str(raw, "null") || !bytes_equal(name, former_name))

@@ -4,9 +4,9 @@
 
 #include <string.h>
 
-#define NONE SIZE_MAX /* no such text */
+#define NONE SIZE_MAX /* Returned instead of an offset for invalid input. */
 
-/* ---- what a value is made of: each returns where it ends ---- */
+/* ---- scanners: each returns the offset after its element ---- */
 
 static size_t blanks(struct bytes t, size_t at)
 {
@@ -16,7 +16,7 @@ static size_t blanks(struct bytes t, size_t at)
     return at;
 }
 
-static size_t escape_end(struct bytes t, size_t at) /* behind the backslash */
+static size_t escape_end(struct bytes t, size_t at) /* `at` follows the backslash. */
 {
     if (at >= t.len || !char_in(t.data[at], "\"\\/bfnrtu"))
         return NONE;
@@ -29,7 +29,7 @@ static size_t escape_end(struct bytes t, size_t at) /* behind the backslash */
     return at + 5;
 }
 
-static size_t text_end(struct bytes t, size_t at, bool *escaped) /* at its first quote */
+static size_t text_end(struct bytes t, size_t at, bool *escaped) /* `at` is the opening quote. */
 {
     *escaped = false;
     for (at++; at < t.len; at++) {
@@ -109,7 +109,7 @@ static size_t scalar_end(struct bytes t, size_t at)
     }
 }
 
-/* "name": of a member, and the blanks behind it. */
+/* Scans `"name":` and the whitespace after it. */
 static size_t name_end(struct bytes t, size_t at, struct bytes *name, bool *escaped)
 {
     if (at >= t.len || t.data[at] != '"')
@@ -123,7 +123,7 @@ static size_t name_end(struct bytes t, size_t at, struct bytes *name, bool *esca
     return at < t.len && t.data[at] == ':' ? blanks(t, at + 1) : NONE;
 }
 
-/* Lists and objects, without recursion: one bit a level says which it is. */
+/* Scans any value without recursion. One bit per nesting level distinguishes objects from lists. */
 static size_t value_end(struct bytes t, size_t at)
 {
     uint64_t objects = 0;
@@ -191,7 +191,7 @@ static size_t put_utf8(uint8_t *out, uint32_t c)
     return n;
 }
 
-/* A half of a pair that has no other half is kept, see value_write(). */
+/* An unpaired surrogate is preserved: see value_write(). */
 static size_t unescape_u(uint8_t *out, size_t *n, const uint8_t *s, size_t left)
 {
     uint32_t c = hex4(s);
@@ -231,7 +231,7 @@ static struct bytes unescape(struct bytes in, struct arena *mem)
     return bytes_of(out, n);
 }
 
-/* Of a text that is well formed. */
+/* `t` must be well formed. */
 static struct value make(struct bytes t, struct arena *mem)
 {
     struct value ret = {0};
@@ -308,7 +308,7 @@ struct picker {
     struct arena *mem;
 };
 
-/* Those of `wanted` whose name at this depth is this. */
+/* Returns the subset of the bit mask `wanted` whose paths have `name` at this depth. */
 static uint64_t named(const struct picker *p, uint64_t wanted, unsigned depth, struct bytes name)
 {
     uint64_t ret = 0;
@@ -338,7 +338,7 @@ static void pick_one(const struct picker *p, uint64_t wanted, unsigned depth, co
         pick_in(p, inner, depth, v->text);
 }
 
-/* Inside an object or list that has been read once: at most JSON_NAMES_MAX times for each part of it. */
+/* Descends into a validated object or list. Each byte is rescanned at most JSON_NAMES_MAX times. */
 static void pick_in(const struct picker *p, uint64_t wanted, unsigned depth, struct bytes text)
 {
     struct bytes name;
@@ -363,7 +363,7 @@ static void pick_in(const struct picker *p, uint64_t wanted, unsigned depth, str
     }
 }
 
-/* The message itself: each member is read once, and made a value only if it is wanted. */
+/* Scans the top-level object once, and converts only the wanted members to values. */
 static size_t pick_members(const struct picker *p, uint64_t wanted, struct bytes t, size_t at)
 {
     struct bytes name;

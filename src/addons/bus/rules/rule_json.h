@@ -9,29 +9,29 @@
 #include "lib/base/arena.h"
 
 #define JSON_DEPTH_MAX  64
-#define JSON_FIELDS_MAX 64 /* wanted of one message */
+#define JSON_FIELDS_MAX 64 /* Requested fields per message. */
 #define JSON_NAMES_MAX  8  /* order.lines.0 has three */
 
 struct json_field {
-    struct bytes
-        names[JSON_NAMES_MAX]; /* of members; of a list's items their number: 0 is the first */
-    uint32_t names_n;          /* 0: it is none of the message's, and is passed over */
+    struct bytes names[JSON_NAMES_MAX]; /* Member names, or list indexes from 0. */
+    uint32_t names_n;                   /* 0 for metadata such as @time, which the parser skips. */
 };
 
-/* Fills values[i] with what fields[i] names; what is not there is null. Of a member that comes twice the last one
- * counts. False: this is no JSON; the values are all null then. Texts point into `text`, or `mem`. */
+/* Sets values[i] to the value of fields[i], or to null if it is missing. Of duplicate members, the last wins.
+ * Returns false, with all values null, if the text is not JSON. Strings point into `text` or `mem`. */
 bool json_pick(struct value *values, const struct json_field *fields, size_t n, struct bytes text,
                struct arena *mem);
 
-/* The value that a text begins with, behind blanks: its length with them, or 0: there is none. */
+/* Parses the value at the start of `text`. Returns its length including surrounding whitespace, or 0 if it is
+ * invalid. */
 size_t json_value(struct value *ret, struct bytes text, struct arena *mem);
 
-/* Items of a list, or members of an object (which have a name), one after the other: `at` begins as 0. False: there are
- * no more. For texts that were read before, as a value's. */
+/* Iterates over the items of a list or the members of an object. Start with *at = 0. Returns false at the end.
+ * `text` must already be validated, as the text of a value is. */
 bool json_next(struct bytes text, size_t *at, struct bytes *name, struct value *ret,
                struct arena *mem);
 
-/* The same, with each value as it is written. */
+/* As json_next(), but returns each value's source text. */
 bool json_next_raw(struct bytes text, size_t *at, struct bytes *name, struct bytes *raw,
                    struct arena *mem);
 

@@ -98,7 +98,7 @@ void panes_wait(struct panes *p, const struct held *m)
 {
     struct held *own = copy(p, m);
 
-    if (TREE_INSERT(held_by_time, &p->waiting, own)) /* it is there already */
+    if (TREE_INSERT(held_by_time, &p->waiting, own)) /* A duplicate. */
         drop(p, own);
 }
 

@@ -8,23 +8,23 @@
 #include "addons/bus/rules/rule.h"
 #include "lib/base/tree.h"
 
-struct origin { /* of a message: no two have the same */
+struct origin { /* Identifies a message uniquely. */
     uint32_t source;
     uint64_t seq;
 };
 
-struct held { /* a message */
+struct held {
     struct held *next;
-    TREE_ENTRY(held) by_time; /* while it waits */
+    TREE_ENTRY(held) by_time; /* While in `waiting`. */
     struct origin origin;
     int64_t at_ms;
-    uint32_t side; /* of a join */
+    uint32_t side; /* The side of a join. */
     struct bytes subject, payload;
 };
 
 struct tally {
     int64_t n;
-    int64_t at_ms; /* of the first or last */
+    int64_t at_ms; /* The time of `value`, for first() and last(). */
     struct value value;
 };
 
@@ -32,12 +32,12 @@ struct pane {
     TREE_ENTRY(pane) by_key;
     TREE_ENTRY(pane) by_end;
     struct bytes key;         /* as JSON */
-    int64_t start_ms, end_ms; /* the end is not in it */
-    struct origin origin;     /* the lowest of its messages */
-    struct held *held;        /* in the order of their coming */
+    int64_t start_ms, end_ms; /* The end is exclusive. */
+    struct origin origin;     /* The lowest origin of its messages. */
+    struct held *held;        /* In order of arrival. */
     struct held **held_end;
     uint32_t held_n;
-    struct value best; /* of a top */
+    struct value best; /* The greatest value so far, for `top`. */
     struct tally *tallies;
 };
 
@@ -45,7 +45,7 @@ TREE_HEAD(panes_by_key, pane);
 TREE_HEAD(panes_by_end, pane);
 TREE_HEAD(held_by_time, held);
 
-struct panes { /* a zeroed one with tallies_n is empty */
+struct panes { /* To initialize, zero it and set aggs_n. */
     struct panes_by_key by_key;
     struct panes_by_end by_end;
     struct held_by_time waiting;
@@ -62,23 +62,24 @@ void panes_deinit(struct panes *p);
 struct pane *panes_add(struct panes *p, struct bytes key, int64_t start_ms, int64_t end_ms,
                        struct origin origin);
 void panes_remove(struct panes *p, struct pane *pane);
-/* The first of this key from start_ms on; its next, of whatever key; the one that ends first. */
+/* Returns the first pane of this key that starts at or after start_ms, or NULL. panes_next() continues in key order,
+ * also into other keys. */
 struct pane *panes_find(struct panes *p, struct bytes key, int64_t start_ms);
 struct pane *panes_next(struct pane *pane);
-struct pane *panes_least(struct panes *p); /* the first of them all by its key */
+struct pane *panes_least(struct panes *p);
 struct pane *panes_first(struct panes *p);
-/* Other times: the pane is found by them then. */
+/* Changes a pane's times and origin, and reindexes it. */
 void panes_move(struct panes *p, struct pane *pane, int64_t start_ms, int64_t end_ms,
                 struct origin origin);
 
-void pane_hold(struct panes *p, struct pane *pane, const struct held *m); /* a copy */
-void pane_release(struct panes *p, struct pane *pane);                    /* all that it holds */
-/* A value that is kept: `to` has its own copy of the text, or none. */
+void pane_hold(struct panes *p, struct pane *pane, const struct held *m); /* Appends a copy. */
+void pane_release(struct panes *p, struct pane *pane); /* Frees all of the pane's messages. */
+/* Replaces *to with an owned copy of *v. */
 void panes_keep(struct panes *p, struct value *to, const struct value *v);
 
-void panes_wait(struct panes *p, const struct held *m); /* a copy */
-struct held *panes_waiting(struct panes *p);            /* the earliest; NULL: none */
+void panes_wait(struct panes *p, const struct held *m); /* Adds a copy to the reorder buffer. */
+struct held *panes_waiting(struct panes *p);            /* The earliest, or NULL. */
 struct held *panes_waiting_next(struct held *m);
-void panes_waited(struct panes *p, struct held *m); /* frees it */
+void panes_waited(struct panes *p, struct held *m); /* Frees the message. */
 
 #endif

@@ -1,6 +1,6 @@
 /*
- * A, then B, without C, in some time. Messages come here in the order of their time. Each A is a pane of its own,
- * from its time until the last moment at which B or C count.
+ * Patterns: A, then B, without C, within a time limit. Messages arrive here in event-time order. Each A opens a pane,
+ * which lasts until the time limit.
  */
 #include "addons/bus/rules/rule_run_internal.h"
 
@@ -14,7 +14,7 @@ static void complete(struct rule_run *run, struct pane *pane, const struct held 
     buf_deinit(&base);
 }
 
-/* Ends all that began before it and still run. */
+/* Ends all open matches of the message's key, and emits them if `completes`. */
 static void end_all(struct rule_run *run, const struct current *c, bool completes)
 {
     struct pane *next, *pane = panes_find(&run->panes, c->key, INT64_MIN);

@@ -1,4 +1,4 @@
-/* Results: an object, changed by `set`, for the subject that its fields say. */
+/* Builds results: applies `set` to the base object, and chooses the subject from the result's fields. */
 #include "addons/bus/rules/rule_run_internal.h"
 
 #include <string.h>
@@ -12,7 +12,7 @@ static void id_part(struct buf *out, const struct held *m)
                    (unsigned long long)m->origin.seq);
 }
 
-/* Of which window, and of which messages: together no two results have the same. */
+/* The pane and the source messages together identify a result uniquely. */
 static const char *id_of(struct rule_run *run, const struct made_of *of)
 {
     struct buf id = {0};
@@ -60,7 +60,7 @@ void object_put(struct rule_run *run, struct buf *out, const struct rule_pair *n
     }
 }
 
-/* The members of `base` as they are, but for those that `set` gives. */
+/* Copies the members of `base`, except those that `set` replaces. */
 static void put_rest(struct rule_run *run, struct buf *out, struct bytes base)
 {
     struct bytes name, raw;
@@ -89,7 +89,7 @@ static void about_pane(struct rule_run *run, const struct expr_scope *s, struct 
         fields[end] = value_number(decimal_of(pane->end_ms));
 }
 
-/* What `set` computes from: the message's fields, which are there, or those of `base`. */
+/* Returns the input of `set`: the current message's fields, or those of `base`. */
 static const struct value *sets_from(struct rule_run *run, const struct made_of *of,
                                      struct bytes base)
 {
@@ -123,9 +123,9 @@ static struct bytes change(struct rule_run *run, const struct made_of *of, struc
     return buf_bytes(&run->object);
 }
 
-/* ---- where to ---- */
+/* ---- routing ---- */
 
-/* What a subject cannot have is an underscore there. */
+/* Replaces characters that are invalid in a subject token with underscores. */
 static void put_word(struct buf *out, const struct value *v)
 {
     size_t from = out->len;
@@ -139,7 +139,7 @@ static void put_word(struct buf *out, const struct value *v)
     }
 }
 
-/* `is_subject`: values are words of one, and else as they are. */
+/* With `is_subject`, values are sanitized as subject tokens. */
 static struct bytes made_of_parts(struct rule_run *run, const struct rule_target *t,
                                   const struct value *fields, bool is_subject)
 {
@@ -182,7 +182,7 @@ static void send(struct rule_run *run, const struct made_of *of, struct bytes pa
             result.subject = made_of_parts(run, &r->targets[i], fields, true);
     }
     if (r->targets_n && !result.subject.len)
-        return; /* no route is for it */
+        return; /* No route matches. */
     result.call = made_of_parts(run, &r->call, fields, true);
     for (uint32_t i = 0; i < r->text.words_n; i++)
         result.words[result.words_n++] = made_of_parts(run, &r->words[i], fields, false);

@@ -59,7 +59,7 @@ static bool read_key(struct rule_run *run, struct current *c)
     return v.kind != VALUE_NONE;
 }
 
-/* The fields of a message, and its key; false: it has none. */
+/* Parses a message's fields and key. Returns false if it is not JSON or has no key. */
 static bool current_read(struct rule_run *run, struct current *c)
 {
     return message_pick(run, &c->m) && read_key(run, c);
@@ -72,8 +72,8 @@ static bool is_idle(const struct rule_run *run, const struct source *s, int64_t 
     return now_ms - s->heard_ms >= run->rule->text.idle_ms;
 }
 
-/* How far the messages are: that of the source which is furthest behind. Where all are silent the clock goes on from
- * the latest one. INT64_MIN: unknown. */
+/* Returns the event time of the active source that is furthest behind. If all are idle, extrapolates from the latest
+ * one by the clock. INT64_MIN if unknown. */
 static int64_t furthest(const struct rule_run *run, int64_t now_ms)
 {
     int64_t least = INT64_MAX, silent = INT64_MIN;
@@ -105,7 +105,7 @@ static void close(struct rule_run *run, int64_t time_ms)
     }
 }
 
-/* Messages that have waited for those before them. */
+/* Processes the buffered messages up to the watermark, in event-time order. */
 static void release(struct rule_run *run)
 {
     struct held *m;
@@ -157,14 +157,15 @@ int64_t rule_run_due(struct rule_run *run, int64_t now_ms)
         else if (s->any && s->time_ms - s->heard_ms > ahead)
             ahead = s->time_ms - s->heard_ms;
     }
-    if (due == INT64_MAX && ahead != INT64_MIN) /* the clock goes on */
+    /* All sources are idle, so the clock drives time. */
+    if (due == INT64_MAX && ahead != INT64_MIN)
         due = first + run->rule->text.late_ms - ahead;
     return due > now_ms ? due : now_ms + 1;
 }
 
-/* ---- what comes ---- */
+/* ---- input ---- */
 
-/* When it happened. False: nobody can say, or it is too far in the future. */
+/* Sets the message's event time. Returns false if it is invalid or too far in the future. */
 static bool read_time(struct rule_run *run, struct held *m, int64_t now_ms)
 {
     if (!run->rule->time)
@@ -186,7 +187,7 @@ static void take_alone(struct rule_run *run, const struct held *m)
     result_make(run, &(struct made_of){.a = m}, m->payload);
 }
 
-/* False: it comes too late. */
+/* Returns false if the message is late, or the state is full. */
 static bool remember(struct rule_run *run, const struct current *c)
 {
     if (run->panes.bytes > RULE_MEMORY_MAX) {

@@ -16,13 +16,13 @@
 #include "addons/bus/rules/rule.h"
 
 #define RULE_MEMORY_MAX (256u << 20)
-#define RULE_HELD_MAX                                                                              \
-    1000 /* messages that a window keeps, to join or as the greatest: of more the first count */
+/* Messages that a window keeps for a join or `top`. Further ones are ignored. */
+#define RULE_HELD_MAX 1000
 
 struct rule_message {
     uint32_t source; /* below RULE_SOURCES_MAX */
-    uint64_t seq;    /* rises in each source */
-    int64_t at_ms;   /* when it was stored: its time, unless the rule says where that is */
+    uint64_t seq;    /* Increases within each source. */
+    int64_t at_ms;   /* When it was stored. This is its event time, unless the rule has `time`. */
     struct bytes subject, payload;
 };
 
@@ -30,15 +30,15 @@ struct rule_result { /* borrowed until the next call */
     const char *id;
     struct bytes subject; /* empty: the rule has no `to` */
     struct bytes payload;
-    struct bytes call; /* who is asked first; empty: nobody */
+    struct bytes call; /* The function to call first, or empty. */
     struct bytes words[RULE_WORDS_MAX];
     uint32_t words_n;
-    bool late; /* no result, but a message as it was */
+    bool late; /* A late message, unchanged, instead of a result. */
 };
 
 struct rule_counts {
     uint64_t taken, no_json, no_key, matched, results, late, wrong_time, full;
-    size_t panes, bytes; /* now */
+    size_t panes, bytes; /* Current values. */
 };
 
 struct rule_run;
@@ -46,17 +46,17 @@ struct rule_run;
 /* The rule is borrowed; results go to `emit`. */
 struct rule_run *rule_run_new(const struct rule *rule, uint32_t sources, int64_t now_ms,
                               void (*emit)(void *arg, const struct rule_result *r), void *arg);
-void rule_run_free(struct rule_run *run); /* may be given NULL */
+void rule_run_free(struct rule_run *run); /* Accepts NULL. */
 
 void rule_run_take(struct rule_run *run, const struct rule_message *m, int64_t now_ms);
-/* Without a message; wanted at rule_run_due(), INT64_MAX: never. */
+/* Advances time without a message. Call it at rule_run_due(), which returns INT64_MAX if nothing is pending. */
 void rule_run_tick(struct rule_run *run, int64_t now_ms);
 int64_t rule_run_due(struct rule_run *run, int64_t now_ms);
 
 struct rule_counts rule_run_counts(const struct rule_run *run);
 
-/* All that it remembers, for another that goes on with the same rule. Not 0: these bytes are no such thing, and the run
- * can only be freed. */
+/* Save and restore a checkpoint, for a run of the same rule. If loading returns nonzero, the data is invalid and the
+ * run can only be freed. */
 void rule_run_save(struct rule_run *run, struct buf *out);
 int rule_run_load(struct rule_run *run, struct bytes in, int64_t now_ms);
 

@@ -6,9 +6,9 @@
 #include "addons/bus/rules/rule_run.h"
 
 struct source {
-    bool any;         /* something came from there */
-    int64_t time_ms;  /* the latest message's */
-    int64_t heard_ms; /* by the clock */
+    bool any;         /* A message with a valid time has arrived. */
+    int64_t time_ms;  /* The highest event time so far. */
+    int64_t heard_ms; /* Clock time of the last message. */
 };
 
 struct rule_run {
@@ -17,43 +17,44 @@ struct rule_run {
     void *arg;
     struct source sources[RULE_SOURCES_MAX];
     uint32_t sources_n;
-    int64_t time_ms; /* all before has come */
+    int64_t time_ms;
     struct panes panes;
     struct rule_counts counts;
-    struct arena mem;                     /* of one call */
-    struct buf object;                    /* a result that is being made */
-    struct value fields[JSON_FIELDS_MAX]; /* of the message */
+    struct arena mem;                     /* Scratch space for one call. */
+    struct buf object;                    /* The result being built. */
+    struct value fields[JSON_FIELDS_MAX]; /* Of the current message. */
 };
 
-/* A message that is being looked at: `fields` of the run are its own. */
+/* The message being processed, whose fields are in run->fields. */
 struct current {
     struct held m;
     struct bytes key;
 };
 
-/* False: it comes too late for all its windows. */
+/* Returns false if all of the message's windows are closed. */
 bool window_take(struct rule_run *run, const struct current *c);
-void window_close(struct rule_run *run, struct pane *pane); /* results, then it is gone */
+/* Emits the results and frees the pane. */
+void window_close(struct rule_run *run, struct pane *pane);
 
 void pattern_take(struct rule_run *run, const struct current *c);
 void pattern_close(struct rule_run *run, struct pane *pane);
 
 void fold_take(struct rule_run *run, const struct current *c);
-/* The fields of a message, to run->fields. False: it is no JSON. */
+/* Parses a message into run->fields. Returns false if it is not JSON. */
 bool message_pick(struct rule_run *run, const struct held *m);
 
-/* What a message counts in a window, and two windows that become one. */
+/* Add the current message to a window's aggregates; merge those of two windows; get an aggregate's result. */
 void tally_take(struct rule_run *run, struct tally *tallies, int64_t at_ms);
 void tally_merge(struct rule_run *run, struct tally *to, const struct tally *from);
 struct value tally_value(const struct expr_tally *t, const struct tally *tally);
 
-/* What a result is of, besides its payload; pane: NULL for a message by itself. */
+/* The sources of a result. `pane` is NULL for a stateless rule. */
 struct made_of {
     const struct pane *pane;
     const struct held *a, *b; /* may be NULL */
 };
 void result_make(struct rule_run *run, const struct made_of *of, struct bytes base);
-/* Members of an object that is being written: each name with the value that its expression has. */
+/* Appends members to a JSON object: each name with the value of its expression. */
 void object_put(struct rule_run *run, struct buf *out, const struct rule_pair *names,
                 const struct expr *const *values, uint32_t n, const struct value *fields,
                 const struct value *tallies);

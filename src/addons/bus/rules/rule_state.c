@@ -1,6 +1,6 @@
 /*
- * What a running rule remembers, as bytes: a version, then numbers (seven bits a byte, the lowest first; times by
- * zigzag) and texts with their length in front.
+ * The checkpoint format of a running rule: a version, then LEB128 varints (zigzag-encoded if signed) and
+ * length-prefixed strings.
  */
 #include "addons/bus/rules/rule_run_internal.h"
 
@@ -37,7 +37,7 @@ static void put_text(struct buf *out, struct bytes text)
 
 static void put_value(struct buf *out, const struct value *v)
 {
-    /* A long number is stored as a huge one is: by its text. */
+    /* A long number is stored as text, like a huge one. */
     enum value_kind kind = v->kind == VALUE_NUMBER && v->text.len ? VALUE_HUGE : v->kind;
 
     put(out, (uint64_t)kind << 1 | v->truth);
@@ -105,7 +105,7 @@ void rule_run_save(struct rule_run *run, struct buf *out)
         put_held(out, m);
 }
 
-/* ---- reading: what is wrong once gives zeros from there on ---- */
+/* ---- reading: errors set the sticky flag `bad` ---- */
 
 struct reader {
     struct bytes left;
@@ -151,7 +151,7 @@ static struct bytes get_text(struct reader *r)
     size_t len = get_below(r, r->left.len + 1);
     struct bytes ret = bytes_of(r->left.data, len);
 
-    if (len > r->left.len) /* its length was the last byte */
+    if (len > r->left.len) /* The bound above still included the length prefix. */
         return (struct bytes){0};
     r->left.data += len;
     r->left.len -= len;
@@ -208,7 +208,7 @@ static struct held get_held(const struct rule_run *run, struct reader *r)
     return m;
 }
 
-/* They come in their order: `last` is the one before, which is returned again when this one is none. */
+/* Panes must be in ascending order. `last` is the previous pane, and is returned if this one's header is invalid. */
 static struct pane *get_pane(struct rule_run *run, struct reader *r, struct pane *last)
 {
     struct pane says = {.key = get_text(r)};

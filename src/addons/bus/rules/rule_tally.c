@@ -1,4 +1,4 @@
-/* What windows count. */
+/* The aggregates of windows. */
 #include "addons/bus/rules/rule_run_internal.h"
 
 static void add(struct value *sum, const struct value *v)
@@ -6,10 +6,10 @@ static void add(struct value *sum, const struct value *v)
     if (sum->kind == VALUE_NONE)
         *sum = value_number(v->number);
     else if (sum->kind == VALUE_NUMBER && !decimal_add(&sum->number, sum->number, v->number))
-        sum->kind = VALUE_BOOL; /* out of range, which it stays */
+        sum->kind = VALUE_BOOL; /* Marks an overflow, permanently. */
 }
 
-/* Whether a value takes the place of the one that there is. */
+/* Whether `v` replaces the aggregate's current value. */
 static bool replaces(enum tally_kind kind, const struct tally *t, const struct value *v,
                      int64_t at_ms)
 {
@@ -87,7 +87,7 @@ struct value tally_value(const struct expr_tally *t, const struct tally *tally)
     if (ret.kind == VALUE_BOOL)
         return (struct value){0};
     if (t->kind == TALLY_SUM)
-        return value_number(ret.number); /* of nothing: 0 */
+        return value_number(ret.number); /* An empty sum is 0. */
     return tally->n && decimal_divide(&ret.number, ret.number, decimal_of(tally->n))
                ? ret
                : (struct value){0};

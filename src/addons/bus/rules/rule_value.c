@@ -31,7 +31,7 @@ struct value value_parse_number(struct bytes text, struct arena *mem)
 
     if (!decimal_read(&ret.number, text))
         return (struct value){0};
-    if (numeral_is_long(text)) { /* it may have zeros in front, which JSON has not */
+    if (numeral_is_long(text)) { /* Normalize it, because JSON forbids leading zeros. */
         numeral_write(&json, text);
         ret.text = arena_bytes(mem, buf_bytes(&json));
         buf_deinit(&json);
@@ -104,7 +104,7 @@ bool value_compare(int *ret, const struct value *a, const struct value *b)
     return true;
 }
 
-/* An unpaired surrogate is held in UTF-8's three-byte form. 0: there is none at this place. */
+/* Returns the unpaired surrogate at this offset, which is stored in UTF-8's three-byte form, or 0. */
 static unsigned surrogate_at(struct bytes text, size_t at)
 {
     const uint8_t *s = text.data + at;

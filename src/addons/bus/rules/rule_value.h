@@ -17,16 +17,15 @@ enum value_kind {
     VALUE_HUGE, /* a number beyond the range of a decimal: it is passed on and compared, but not computed with */
 };
 
-struct value { /* a zeroed one is null */
+struct value { /* A zeroed struct is null. */
     enum value_kind kind;
     bool truth;
     struct decimal number;
-    /* VALUE_TEXT: without quotes and backslashes. Lists, objects: JSON. Numbers: JSON too, but only for a long one
-     * (numeral.h), which `number` may hold rounded. */
+    /* For VALUE_TEXT, the unescaped string. For lists and objects, their JSON. For a long number (numeral.h), its
+     * JSON, which `number` may hold only rounded. */
     struct bytes text;
 };
 
-/* Whether a character is one of these. */
 static inline bool char_in(uint8_t c, const char *these)
 {
     while (*these && (uint8_t)*these != c)
@@ -36,20 +35,22 @@ static inline bool char_in(uint8_t c, const char *these)
 
 struct value value_text(struct bytes text);
 struct value value_number(struct decimal d);
-struct value value_json_number(struct bytes text); /* which must be one */
-/* Of a text that decimal_read() takes; null of any other. */
+struct value value_json_number(struct bytes text); /* `text` must be a valid JSON number. */
+/* Returns null unless decimal_read() accepts the text. */
 struct value value_parse_number(struct bytes text, struct arena *mem);
-struct value value_negate(const struct value *v,
-                          struct arena *mem); /* null, unless it is a number */
+/* Null unless `v` is a number. */
+struct value value_negate(const struct value *v, struct arena *mem);
 struct value value_bool(bool truth);
 
-bool value_equal(const struct value *a, const struct value *b); /* of two kinds: never */
-/* Numbers by size, texts by their bytes. False: the two cannot be compared. */
+/* Different types are never equal. */
+bool value_equal(const struct value *a, const struct value *b);
+/* Compares numbers numerically and strings bytewise. Returns false for any other combination. */
 bool value_compare(int *ret, const struct value *a, const struct value *b);
 
 void value_write(struct buf *out, const struct value *v); /* as JSON */
-/* The same, but equal numbers have the same text. */
+/* As value_write(), but equal numbers give the same text. */
 void value_write_key(struct buf *out, const struct value *v);
-void value_print(struct buf *out, const struct value *v); /* the same, but texts without quotes */
+/* As value_write(), but strings are not quoted. */
+void value_print(struct buf *out, const struct value *v);
 
 #endif

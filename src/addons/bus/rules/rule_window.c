@@ -1,4 +1,4 @@
-/* Windows: what is counted, the greatest messages, and pairs of them. */
+/* Tumbling, sliding and session windows, for aggregates, `top` and joins. */
 #include "addons/bus/rules/rule_run_internal.h"
 
 static struct origin lower(struct origin a, struct origin b)
@@ -6,7 +6,7 @@ static struct origin lower(struct origin a, struct origin b)
     return origin_compare(a, b) <= 0 ? a : b;
 }
 
-/* ---- what a message does in one window ---- */
+/* ---- adding a message to one window ---- */
 
 static void take_greatest(struct rule_run *run, struct pane *pane, const struct current *c)
 {
@@ -37,8 +37,8 @@ static void take_sides(struct rule_run *run, struct pane *pane, const struct cur
 
 static void take_into(struct rule_run *run, struct pane *pane, const struct current *c)
 {
-    pane->origin = lower(
-        pane->origin, c->m.origin); /* no other pane has its key and time: it stays in its place */
+    /* No other pane has this key and time, so the tree order is unaffected. */
+    pane->origin = lower(pane->origin, c->m.origin);
     if (run->rule->mode == RULE_WINDOW)
         tally_take(run, pane->tallies, c->m.at_ms);
     else if (run->rule->mode == RULE_TOP)
@@ -47,9 +47,9 @@ static void take_into(struct rule_run *run, struct pane *pane, const struct curr
         take_sides(run, pane, c);
 }
 
-/* ---- which windows ---- */
+/* ---- window assignment ---- */
 
-/* All that are not over and have this time in them. */
+/* Adds the message to all open windows that contain its time. */
 static bool take_fixed(struct rule_run *run, const struct current *c)
 {
     int64_t size = run->rule->text.size_ms, every = run->rule->text.every_ms, at = c->m.at_ms;
@@ -67,7 +67,7 @@ static bool take_fixed(struct rule_run *run, const struct current *c)
     return any;
 }
 
-/* Two sessions that a message between them makes one. */
+/* Merges two sessions that a new message connects. */
 static void merge(struct rule_run *run, struct pane *to, struct pane *from)
 {
     struct panes *p = &run->panes;
@@ -92,7 +92,7 @@ static void merge(struct rule_run *run, struct pane *to, struct pane *from)
     panes_move(p, to, start, end, origin);
 }
 
-/* A session of one message, joined with all that it touches. */
+/* Opens a session for the message, merging all sessions that it overlaps. */
 static bool take_session(struct rule_run *run, const struct current *c)
 {
     int64_t start = c->m.at_ms, end = start + run->rule->text.gap_ms;
@@ -123,7 +123,7 @@ bool window_take(struct rule_run *run, const struct current *c)
     return run->rule->text.gap_ms ? take_session(run, c) : take_fixed(run, c);
 }
 
-/* ---- its end ---- */
+/* ---- closing ---- */
 
 static void put_member(struct buf *out, struct bytes name, struct bytes value)
 {

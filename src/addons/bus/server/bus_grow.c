@@ -1,15 +1,15 @@
 /*
- * `kith messages grow`: one server of the message bus becomes three. A server on its own and one of several do not see
- * each other's streams, so all of them are saved into files, removed, and brought back:
+ * `kith messages grow`: turns one server of the message bus into three. A clustered server cannot use a standalone
+ * server's streams, so all streams are saved to files, deleted and restored:
  *
- * 1. Each stream's configuration is written to NAME.json. Then it is given a subject that nobody uses: publishers are
- *    refused from then on, so nothing is acknowledged that the copy would not have.
- * 2. Its snapshot, with what consumers have done, is written to NAME.snapshot.
- * 3. Once all are on disk they are removed, and the service gets three servers.
- * 4. Each comes back with its own subjects, and its snapshot is called NAME.restored. Its files go when all three
- *    servers have it.
+ * 1. Each stream's configuration is written to NAME.json. Then the stream is parked on an unused subject. Publishers
+ *    are refused from then on, so no message is acknowledged that the snapshot would lack.
+ * 2. Its snapshot, including the consumers' state, is written to NAME.snapshot.
+ * 3. Once all are on disk, the streams are deleted, and the service gets three servers.
+ * 4. Each stream is restored with its own subjects, and its snapshot is renamed to NAME.restored. Its files are
+ *    removed when all three servers have it.
  *
- * Whatever ends in between goes on when the same is said again, with the same folder (bus_growing.h).
+ * An interrupted run resumes when the command is repeated with the same directory (bus_growing.h).
  */
 #include "addons/bus/server/bus_grow.h"
 
@@ -41,7 +41,7 @@ int grow_cannot(const char *what, const char *path, int error)
 
 /* ---- saving ---- */
 
-/* Its configuration, unless a former try has written it; then nobody can publish to it. */
+/* Saves the stream's configuration, unless an earlier attempt did, and then closes it to publishers. */
 static int park(struct grow *g, const char *name, const json_t *config)
 {
     struct buf path = {0};
@@ -72,7 +72,7 @@ static int park(struct grow *g, const char *name, const json_t *config)
     return status;
 }
 
-/* Chunks come one after the other, each wants an answer; an empty one is the end. */
+/* Each chunk must be acknowledged. An empty chunk ends the snapshot. */
 static int write_chunks(struct bus_link *b, FILE *file)
 {
     struct nats_frame f;
@@ -94,8 +94,8 @@ static int write_chunks(struct bus_link *b, FILE *file)
     }
 }
 
-/* Chunks come by a connection of their own: they may overtake the answer to the request, and who waits for that drops
- * all else. They are subscribed to by their very name: servers wait 2 s for that, and a wildcard does not count. */
+/* Chunks use a separate connection, because they may overtake the response, and a pending request drops all other
+ * messages. The subscription must use their exact subject: servers wait 2 s for it, and ignore wildcards. */
 static int fetch_snapshot(struct grow *g, const char *name, FILE *file)
 {
     struct ulid id = ask_fresh_id();
@@ -139,7 +139,7 @@ static int save(struct grow *g, const char *name, const json_t *config)
     return status;
 }
 
-/* Those that servers make for MQTT begin with a dollar. */
+/* The streams that servers create for MQTT begin with $. */
 static bool names_a_file(struct bytes name)
 {
     bool own = name.len > 1 && name.data[0] == '$';
@@ -147,7 +147,7 @@ static bool names_a_file(struct bytes name)
     return subject_is_stream(own ? bytes_of(name.data + 1, name.len - 1) : name);
 }
 
-/* Calls `act` for each stream there is. */
+/* Calls `act` for each stream, until one call fails. */
 static int for_all(struct grow *g,
                    int (*act)(struct grow *g, const char *name, const json_t *config))
 {
@@ -177,7 +177,7 @@ static int remove_one(struct grow *g, const char *name, const json_t *config)
     return bus_do(&g->bus, "STREAM.DELETE", name, NULL);
 }
 
-/* It takes messages again, as before. */
+/* Restores the stream's subjects, and removes its files. */
 static int unpark_one(struct grow *g, const char *name, const json_t *config)
 {
     struct buf path = {0};
@@ -193,7 +193,7 @@ static int unpark_one(struct grow *g, const char *name, const json_t *config)
     return KITH_DONE;
 }
 
-/* Nothing was removed yet: publishers need not wait until somebody has mended what is wrong. */
+/* Nothing is deleted yet, so a failure reopens the streams, and publishers need not wait for a fix. */
 static int save_all(struct grow *g)
 {
     int status = for_all(g, park);
@@ -202,7 +202,7 @@ static int save_all(struct grow *g)
         status = for_all(g, save);
     if (status == KITH_DONE)
         return status;
-    bus_close(&g->bus); /* it may be what is wrong */
+    bus_close(&g->bus); /* The connection may be the cause. */
     if (bus_open(&g->bus, g->conn) == KITH_DONE && for_all(g, unpark_one) == KITH_DONE &&
         !grow_has_streams(g))
         kith_tell("the message bus is unchanged");
@@ -220,7 +220,7 @@ static bool carries(const struct member_info *m)
     return false;
 }
 
-/* Else the three would never have a majority. */
+/* Requires three live hosts with the bus enabled, so that the servers can form a majority. */
 static int check_hosts(struct grow *g)
 {
     int status;
@@ -251,7 +251,7 @@ static int check_hosts(struct grow *g)
                        n);
 }
 
-/* The part of the configuration that several servers have, behind what this service's file has now. */
+/* Appends the cluster section to a configuration that lacks one. */
 static struct bytes joined(struct bytes conf, struct arena *mem)
 {
     struct service_spec fresh;
@@ -268,8 +268,8 @@ static struct bytes joined(struct bytes conf, struct arena *mem)
                                   (const char *)at));
 }
 
-/* A service that is as Kith made it for one server becomes as Kith makes it for three, so that Kith goes on
- * keeping it. */
+/* If the service is Kith's unmodified one for one server, replaces it with that for three, so that Kith keeps
+ * managing it. */
 static bool replace_own(struct service_spec *spec)
 {
     struct service_spec own;
@@ -284,7 +284,7 @@ static bool replace_own(struct service_spec *spec)
     return false;
 }
 
-/* One that people have changed keeps that. */
+/* Extends a customized service to three servers, keeping its changes. */
 static void extend(struct service_spec *spec, struct arena *mem)
 {
     struct file_spec *files = arena_array(mem, spec->files_n, sizeof(*files));
@@ -326,7 +326,7 @@ static int convert(struct grow *g)
     return status;
 }
 
-/* Devices come back by themselves, and would find none of what they had subscribed. */
+/* MQTT devices would reconnect automatically, and find their subscriptions missing. */
 static int check_devices(struct grow *g)
 {
     int status = KITH_DONE;
@@ -337,7 +337,7 @@ static int check_devices(struct grow *g)
                                 : status;
 }
 
-/* Kith's own services would take streams that are away for removed, and make others of their names. */
+/* Kith's helper services must be stopped meanwhile, or they would recreate the missing streams. */
 static int change_helpers(struct grow *g, enum command_kind kind)
 {
     static const char *const names[] = {BUS_BRIDGE, BUS_HELPER, BUS_RULE_HELPER,
@@ -377,7 +377,7 @@ static int empty_and_convert(struct grow *g)
     return status;
 }
 
-/* It is over, well or not, once the folder has no stream any more. */
+/* The run is over, successfully or not, once the directory has no saved streams. */
 static int end_growth(struct grow *g, int status)
 {
     if (grow_has_streams(g)) {

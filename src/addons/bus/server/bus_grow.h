@@ -3,8 +3,8 @@
 /* Shared by the parts of bus_grow(). bus_grow.c describes its steps. */
 #include "addons/bus/nats/bus_link.h"
 
-#define GROW_CHUNK    262144          /* bytes of a snapshot at once */
-#define GROW_WAIT_US  (60 * KITH_SEC) /* for the servers' next word on a snapshot */
+#define GROW_CHUNK    262144          /* Bytes per snapshot chunk. */
+#define GROW_WAIT_US  (60 * KITH_SEC) /* Timeout for each chunk of a snapshot. */
 #define GROW_START_MS 120000
 
 struct grow {
@@ -14,16 +14,18 @@ struct grow {
     bool force; /* continue although an earlier run with another directory has not finished */
 };
 
-const char *grow_path(struct buf *ret, const struct grow *g, const char *name,
-                      const char *end);                         /* FOLDER/NAME.END */
-int grow_cannot(const char *what, const char *path, int error); /* says so; KITH_FAILED */
+/* DIRECTORY/NAME.END. */
+const char *grow_path(struct buf *ret, const struct grow *g, const char *name, const char *end);
+/* Reports the error; returns KITH_FAILED. */
+int grow_cannot(const char *what, const char *path, int error);
 
-/* From now on nobody else lets the bus grow, and an interruption says what to do. An exit status, as of the next. */
+/* Excludes other runs, and installs signal handlers that explain how to resume. This and grow_release() return an
+ * exit status. */
 int grow_claim(struct grow *g);
-int grow_release(struct grow *g);            /* no stream is closed or missing any more */
-bool grow_has_streams(const struct grow *g); /* the folder has files of some */
+int grow_release(struct grow *g);            /* Call once no stream is closed or missing. */
+bool grow_has_streams(const struct grow *g); /* Whether the directory has saved streams. */
 
-/* Brings back each stream that the folder has, and removes its files. An exit status. */
+/* Restores each saved stream, and removes its files. Returns an exit status. */
 int grow_restore(struct grow *g);
 
 #endif

@@ -1,4 +1,4 @@
-/* One growth at a time, and with one folder from its first step to its last (bus_growing.h). */
+/* Allows only one run of `kith messages grow` at a time, with the same directory from start to end (bus_growing.h). */
 #include "addons/bus/server/bus_grow.h"
 #include "addons/bus/server/bus_growing.h"
 #include "core/wire/gen/key.h"
@@ -38,7 +38,7 @@ static int lock_folder(const char *folder)
                        folder);
 }
 
-/* It lies in the folder, so that a copy of that on another host does as well. */
+/* The run's id is stored in the directory, so that a copy on another host can resume the run. */
 static int find_id(struct buf *ret, struct grow *g)
 {
     struct buf path = {0};
@@ -105,7 +105,8 @@ int grow_claim(struct grow *g)
     for (size_t i = 0; status == KITH_DONE && i < sizeof(signals) / sizeof(*signals); i++) {
         struct sigaction tells = {.sa_handler = interrupted, .sa_flags = (int)SA_RESETHAND};
 
-        if (signal(signals[i], SIG_IGN) != SIG_IGN) /* else nohup has said so */
+        /* Keep ignored signals ignored, as under nohup. */
+        if (signal(signals[i], SIG_IGN) != SIG_IGN)
             sigaction(signals[i], &tells, NULL);
     }
     buf_deinit(&id);

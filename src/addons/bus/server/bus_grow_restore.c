@@ -1,4 +1,4 @@
-/* The last step of `kith messages grow`: saved streams come back on three servers. */
+/* The last step of `kith messages grow`: restores the saved streams on three servers. */
 #include "addons/bus/server/bus_grow.h"
 #include "lib/os/file.h"
 
@@ -8,14 +8,15 @@
 #include <string.h>
 #include <unistd.h>
 
-/* In the description of a stream that has come back, until its files are gone: tells it from one of the same name that
- * somebody has made meanwhile. */
+/* The description of a restored stream until the restore is finished. It distinguishes the stream from one that a
+ * user created with the same name meanwhile. */
 #define MARK "is being brought back by kith messages grow"
 
-/* Beside exit statuses. */
+/* In addition to the exit statuses. */
 enum { IS_BACK = -1, IN_THE_WAY = -2 };
 
-/* What an interrupted try has left, or an empty stream that somebody has made, makes room. */
+/* Deletes an empty stream of this name, left by an interrupted attempt or created by a user. A stream with messages
+ * gives ALREADY_RESTORED or NAME_CONFLICT. */
 static int make_room(struct grow *g, const char *name)
 {
     struct bus_refusal refusal;
@@ -78,7 +79,8 @@ static json_t *read_config(const struct grow *g, const char *name)
     return ret;
 }
 
-/* Servers keep the name for a try that was interrupted, although they know no such stream: that is removed. */
+/* After an interrupted restore, servers keep the name reserved although the stream does not exist. Deleting the
+ * stream frees the name. */
 static json_t *begin_restore(struct grow *g, const char *name, json_t *config)
 {
     struct bus_refusal refusal;
@@ -132,7 +134,7 @@ static bool is_everywhere(const json_t *info)
     return json_array_size(others) == BUS_SERVERS - 1;
 }
 
-/* Consumers come back with their stream, and the servers learn of them afterwards. */
+/* Consumers are restored with their stream, but the cluster learns of them later. */
 static bool has_consumers(struct grow *g, const char *name, const json_t *info)
 {
     struct bus_refusal refusal;
@@ -148,7 +150,7 @@ static bool has_consumers(struct grow *g, const char *name, const json_t *info)
     return ret;
 }
 
-/* Until the other two servers have all of it: then the loss of one costs nothing. */
+/* Waits until the other two replicas are current, so that losing a server loses no data. */
 static int wait_for_copies(struct grow *g, const char *name)
 {
     struct bus_refusal refusal;
@@ -162,7 +164,8 @@ static int wait_for_copies(struct grow *g, const char *name)
         json_decref(info);
         if (done)
             return KITH_DONE;
-        if (!info && refusal.code != 404) /* for a moment only the server that got it knows of it */
+        /* At first, only the restoring server knows the stream. */
+        if (!info && refusal.code != 404)
             return refusal.code ? kith_failed("%s: %s", name, refusal.text) : KITH_FAILED;
         if (clock_now_us() >= g->bus.until_us)
             return kith_failed(
@@ -190,14 +193,15 @@ static int bring_back(struct grow *g, const char *name)
         fclose(file);
     buf_deinit(&path);
     buf_deinit(&other);
-    return status == IN_THE_WAY ? KITH_DONE : status; /* its files stay, and the others go on */
+    /* Its files stay, and the other streams proceed. */
+    return status == IN_THE_WAY ? KITH_DONE : status;
 }
 
 static int finish_one(struct grow *g, const char *name)
 {
     struct buf path = {0};
 
-    if (access(grow_path(&path, g, name, "json"), F_OK) != 0) { /* all but the last step is done */
+    if (access(grow_path(&path, g, name, "json"), F_OK) != 0) { /* Only the last unlink remains. */
         unlink(grow_path(&path, g, name, "restored"));
         buf_deinit(&path);
         return KITH_DONE;
@@ -205,7 +209,7 @@ static int finish_one(struct grow *g, const char *name)
     json_t *config = read_config(g, name);
     int status = config ? wait_for_copies(g, name) : KITH_FAILED;
 
-    if (status == KITH_DONE) /* without the mark */
+    if (status == KITH_DONE) /* Removes RESTORE_MARK. */
         status = bus_do(&g->bus, "STREAM.UPDATE", name, json_incref(config));
     json_decref(config);
     if (status == KITH_DONE && (unlink(grow_path(&path, g, name, "json")) ||
@@ -215,7 +219,7 @@ static int finish_one(struct grow *g, const char *name)
     return status;
 }
 
-/* Calls `act` for each stream that has a file with this ending in the folder, and counts them. */
+/* Calls `act` for each stream that has a file with this suffix in the directory, and counts them. */
 static int for_saved(struct grow *g, const char *ending,
                      int (*act)(struct grow *g, const char *name), unsigned *ret_n)
 {
@@ -231,9 +235,8 @@ static int for_saved(struct grow *g, const char *ending,
         if (!end || strcmp(end, ending) != 0)
             continue;
         *end = 0;
-        g->bus.until_us =
-            clock_now_us() +
-            GROW_START_MS * KITH_MS; /* new servers elect one leader after the other */
+        /* New servers elect their leaders one after another. */
+        g->bus.until_us = clock_now_us() + GROW_START_MS * KITH_MS;
         status = act(g, e->d_name);
         ++*ret_n;
     }
@@ -241,7 +244,7 @@ static int for_saved(struct grow *g, const char *ending,
     return status;
 }
 
-/* Not any other file of JSON that lies in the folder. */
+/* Distinguishes a saved configuration from other JSON files in the directory. */
 static bool is_config(const struct grow *g, const char *file, const char *end)
 {
     struct buf path = {0};
@@ -274,7 +277,7 @@ bool grow_has_streams(const struct grow *g)
     return ret;
 }
 
-/* Before all others: who sends with a delay makes their stream anew, once the queue that it sends to is there. */
+/* Restored first, because a delayed send recreates this stream as soon as its target queue exists. */
 static int bring_back_delays(struct grow *g)
 {
     struct buf path = {0};
@@ -285,7 +288,7 @@ static int bring_back_delays(struct grow *g)
     return saved ? bring_back(g, BUS_LATER) : KITH_DONE;
 }
 
-/* All take messages again before anybody waits for copies. */
+/* Restores all streams before waiting for any replicas, so that they accept messages sooner. */
 int grow_restore(struct grow *g)
 {
     unsigned n = 0;

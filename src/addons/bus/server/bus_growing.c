@@ -12,7 +12,7 @@ struct bytes bus_growing_read(struct connection *conn)
 {
     struct key_op op = {.kind = KEY_OP_KIND_GET_OR_EMPTY, .key = bytes_str(BUS_GROWING_KEY)};
 
-    if (getenv("KITH_MESSAGES")) /* it has no peer to ask */
+    if (getenv("KITH_MESSAGES")) /* There is no daemon to query. */
         return (struct bytes){0};
     struct ask a = connection_try(conn, WIRE_CHANGE_KEYS,
                                   &(struct change_keys){.ops = &op, .ops_n = 1}, ANSWER_MS);

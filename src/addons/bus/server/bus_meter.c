@@ -15,16 +15,16 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define STEP_MS    10000 /* of the history, by the wall clock */
-#define AHEAD_MS   2000  /* of a step's end */
+#define STEP_MS    10000 /* Interval of the metrics history, aligned to the wall clock. */
+#define AHEAD_MS   2000  /* Sample this long before an interval ends. */
 #define ASK_MS     3000
-#define PAGE_MAX   (32u << 20) /* a consumer takes about 1 KiB of it */
+#define PAGE_MAX   (32u << 20) /* Each consumer adds about 1 KiB. */
 #define READ_BYTES 65536u
 #define KEY_MAX    65536u
 
-/* ---- asking ---- */
+/* ---- queries ---- */
 
-/* Until the server closes the connection. */
+/* Reads until the server closes the connection. */
 static bool read_answer(struct buf *ret, int fd)
 {
     kith_time until_us = clock_now_us() + ASK_MS * KITH_MS;
@@ -54,7 +54,8 @@ static void add_monitor_path(struct buf *out)
     buf_deinit(&conf);
 }
 
-/* By HTTP/1.0, whose answers come in one piece. NULL: none came, or it is no JSON, as refusals are not. */
+/* Uses HTTP/1.0 to avoid chunked encoding. Returns NULL without a response, or if it is not JSON, as with error
+ * pages. */
 static json_t *get_page(const char *host, const char *port, const char *path)
 {
     struct buf request = {0}, answer = {0};
@@ -76,7 +77,7 @@ static json_t *get_page(const char *host, const char *port, const char *path)
     return page;
 }
 
-/* With the service's own key. NULL: it has none, or the server does not let it in. */
+/* Connects with the service's own key. Returns NULL if there is no key or the connection fails. */
 static struct nats *open_server(const char *host, const json_t *varz, kith_time until_us)
 {
     struct buf key = {0}, authority = {0}, server = {0}, why = {0};
@@ -105,7 +106,7 @@ static struct nats *open_server(const char *host, const json_t *varz, kith_time 
 struct questions {
     struct bus_metrics *figures;
     struct bus_workers workers[BUS_METRICS_WORKERS];
-    size_t workers_n; /* the question behind these is about dead letters */
+    size_t workers_n; /* The request after these is about dead letters. */
 };
 
 static void take_answer(void *arg, size_t i, const struct nats_frame *answer)
@@ -121,7 +122,8 @@ static void take_answer(void *arg, size_t i, const struct nats_frame *answer)
     json_decref(info);
 }
 
-/* For what the pages lack. While queues are empty and nothing dies there is no connection. */
+/* Queries the values that the monitoring pages lack. Makes no connection while queues are empty and the dead letters
+ * are unchanged. */
 static void ask_jetstream(struct bus_metrics *f, const char *host, json_t *jsz, const json_t *varz,
                           struct arena *mem)
 {
@@ -138,14 +140,14 @@ static void ask_jetstream(struct bus_metrics *f, const char *host, json_t *jsz, 
                                   .payload = bytes_str("{\"subjects_filter\": \">\"}")};
     struct nats *n = count ? open_server(host, varz, until_us) : NULL;
 
-    if (n) /* what is not answered stays a gap */
+    if (n) /* A missing response leaves a gap. */
         (void)nats_request_all(n, requests, count, take_answer, &q, until_us);
     nats_close(n);
 }
 
-/* ---- telling ---- */
+/* ---- output ---- */
 
-/* Whole or not at all, but not synced: it is of use for seconds. With a full disk there is a gap. */
+/* Replaces the file atomically, without fsync, because it is useful only for seconds. A full disk causes a gap. */
 static void leave_sample(const struct history_values *sample)
 {
     struct buf out = {0};

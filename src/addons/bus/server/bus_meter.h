@@ -1,8 +1,8 @@
 #ifndef KITH_BUS_METER_H
 #define KITH_BUS_METER_H
 /*
- * Measures the message bus server in whose directory it runs, shortly before each step of the history ends, and writes
- * the metrics there (core/control/services/bus_series.h). An unavailable value is a gap.
+ * Samples the message bus server in whose directory it runs, shortly before each interval of the metrics history ends,
+ * and writes the metrics there (core/control/services/bus_series.h). An unavailable value is a gap.
  */
 
 /* `host` and `port` are those of the server's monitoring pages. Returns when the process of `pidfd` has ended. */

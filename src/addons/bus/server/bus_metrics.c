@@ -8,9 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define NAME_MAX_BYTES 200    /* so that the history takes the names of its series */
+#define NAME_MAX_BYTES 200    /* Keeps series names within the history's limit. */
 #define ONE            1000u  /* counts are in thousandths */
-#define EXACT_MAX      0x1p53 /* of whole numbers in a double */
+#define EXACT_MAX      0x1p53 /* Integers up to this are exact in a double. */
 #define TAKEN          "num_ack_pending"
 #define DEAD_PREFIX    "dead."
 
@@ -34,16 +34,12 @@ void bus_metrics_deinit(struct bus_metrics *f)
     *f = (struct bus_metrics){0};
 }
 
-/* ---- which streams ---- */
+/* ---- selecting streams ---- */
 
 struct stream {
     const char *name;
     const json_t *detail, *state;
-    enum {
-        STREAM_DEAD,
-        STREAM_QUEUE,
-        STREAM_OTHER
-    } kind; /* in the order in which they get series */
+    enum { STREAM_DEAD, STREAM_QUEUE, STREAM_OTHER } kind; /* In order of priority. */
 };
 
 static bool has_figures(const char *name)
@@ -59,7 +55,7 @@ static int by_kind_and_name(const void *a, const void *b)
     return x->kind != y->kind ? (int)x->kind - (int)y->kind : strcmp(x->name, y->name);
 }
 
-/* Those of the account that Kith's users are in. */
+/* Returns the streams of the NATS account APP, which holds Kith's users. */
 static const json_t *details_of(const json_t *jsz)
 {
     const json_t *account;
@@ -125,7 +121,7 @@ bool bus_metrics_lack_dead(struct bus_metrics *f, const json_t *jsz)
     return !f->dead;
 }
 
-/* Their subjects are dead.STREAM.CONSUMER.SUBJECT. Of very many, servers name only a part: that counts nothing. */
+/* Subjects are dead.STREAM.CONSUMER.SUBJECT. If the server truncates the list, the counts stay unknown. */
 void bus_metrics_count_dead(struct bus_metrics *f, const json_t *info)
 {
     const json_t *state = json_object_get(info, "state"), *count;
@@ -149,7 +145,7 @@ void bus_metrics_count_dead(struct bus_metrics *f, const json_t *info)
     }
 }
 
-/* ---- what workers have taken ---- */
+/* ---- messages in flight ---- */
 
 static bool is_led_elsewhere(const json_t *consumer, const json_t *varz)
 {
@@ -221,7 +217,7 @@ static uint64_t count_in(const json_t *object, const char *name)
     return ONE * (uint64_t)number_in(object, name);
 }
 
-/* All that a queue has is either taken or waits, also where it has no consumer. */
+/* Every message of a queue that is not in flight counts as waiting, even without a consumer. */
 static void tell_queue(struct sample *w, const struct stream *s)
 {
     uint64_t messages = count_in(s->state, "messages"), taken = 0;
@@ -234,13 +230,13 @@ static void tell_queue(struct sample *w, const struct stream *s)
         known = known && json_object_get(consumer, TAKEN);
         taken += count_in(consumer, TAKEN);
     }
-    if (taken > messages) /* they were looked at one after the other */
+    if (taken > messages) /* The two counts are not read atomically. */
         taken = messages;
     tell_of(w, s, "waiting", FIGURE_UNIT_COUNT, known ? messages - taken : METRIC_UNKNOWN);
     tell_of(w, s, "taken", FIGURE_UNIT_COUNT, known ? taken : METRIC_UNKNOWN);
 }
 
-/* Not known of one that is new, or was made anew. */
+/* Unknown for a new or recreated stream. */
 static uint64_t rate_in(const struct bus_metrics *f, const struct stream *s, kith_time now_us)
 {
     const json_t *before = json_object_get(f->stored, s->name);
@@ -289,7 +285,7 @@ struct history_values bus_metrics_sample(struct bus_metrics *f, const json_t *js
     tell_server(&w, jsz, varz, n - kept);
     for (const struct stream *s = all; s < all + kept; s++) {
         tell_stream(&w, f, s, now_us);
-        if (is_led(s)) /* else what it catches up on would count as new */
+        if (is_led(s)) /* Otherwise catching up would count as new messages. */
             json_object_set_new(stored, s->name, json_integer(number_in(s->state, "last_seq")));
     }
     json_decref(f->stored);

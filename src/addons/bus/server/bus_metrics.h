@@ -18,38 +18,41 @@
 #define BUS_METRICS_JSZ  "/jsz?consumers=true&config=true"
 #define BUS_METRICS_VARZ "/varz"
 
-struct bus_metrics { /* a zeroed one is valid */
-    json_t *stored;  /* by stream: the number of its last message, at the last sample */
-    kith_time at_us; /* of that */
-    json_t *dead;    /* by stream: its dead letters. NULL: not known */
-    json_int_t dead_messages, dead_last; /* what the stream of dead letters had then */
+struct bus_metrics { /* A zeroed struct is valid. */
+    json_t *stored;  /* Each stream's last sequence number at the last sample. */
+    kith_time at_us; /* Time of the last sample. */
+    json_t *dead;    /* Each stream's number of dead letters; NULL if unknown. */
+    json_int_t dead_messages, dead_last; /* The state of BUS_DEAD that `dead` refers to. */
 };
 
 void bus_metrics_deinit(struct bus_metrics *f);
 
-/* A monitoring page, which is the caller's. NULL: it is no JSON. */
+/* Parses a monitoring page. Returns a new reference, or NULL if it is not JSON. */
 json_t *bus_metrics_page(const char *text);
 
-/* Whether the dead letters have to be counted anew, which the monitoring pages do not do. */
+/* Whether the dead letters must be recounted by stream, which the monitoring pages do not do. */
 bool bus_metrics_lack_dead(struct bus_metrics *f, const json_t *jsz);
-/* `info`: what JetStream says of their stream, with all its subjects; NULL: it has not answered. */
+/* `info` is the STREAM.INFO of BUS_DEAD with all subjects, or NULL if the request failed. */
 void bus_metrics_count_dead(struct bus_metrics *f, const json_t *info);
 
-#define BUS_METRICS_WORKERS                                                                        \
-    256u /* consumers that are asked about; queues with further ones have gaps */
+/* Consumers queried per sample. Queues with further consumers have gaps. */
+#define BUS_METRICS_WORKERS 256u
 
-struct bus_workers {     /* a consumer of a queue that has messages, led by another server */
-    const char *subject; /* at which that one is asked */
-    json_t *detail;      /* of jsz */
+struct bus_workers {     /* A consumer of a non-empty queue, led by another server. */
+    const char *subject; /* The subject of its CONSUMER.INFO request. */
+    json_t *detail;      /* Its entry in jsz. */
 };
 
-/* Version 2.9 knows what workers have taken only where it leads them. That is struck from `jsz`, and is a gap unless
- * bus_metrics_taken() puts it back. Returns how many; `ret` has room for BUS_METRICS_WORKERS, subjects are in mem. */
+/* nats-server 2.9 knows the in-flight counts only of consumers that it leads. Removes the other counts from `jsz`,
+ * which leaves gaps unless bus_metrics_set_inflight() fills them in. Lists those consumers in `ret`, which must hold
+ * BUS_METRICS_WORKERS, and returns their number. Subjects are in mem. */
 size_t bus_metrics_lack_taken(struct bus_workers *ret, json_t *jsz, const json_t *varz,
                               struct arena *mem);
-void bus_metrics_taken(const struct bus_workers *w, const json_t *info); /* NULL: it was refused */
+/* `info` is NULL if the request failed. */
+void bus_metrics_taken(const struct bus_workers *w, const json_t *info);
 
-/* One sample, without its from_ms; in mem. `jsz` and `varz` are these pages, or NULL. `now_us` is monotonic. */
+/* Builds a sample in mem, without from_ms. `jsz` and `varz` are the monitoring pages, or NULL. `now_us` is
+ * monotonic. */
 struct history_values bus_metrics_sample(struct bus_metrics *f, const json_t *jsz,
                                          const json_t *varz, kith_time now_us, struct arena *mem);
 

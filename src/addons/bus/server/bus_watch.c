@@ -1,17 +1,17 @@
 /*
- * `kith messages watch`: becomes a server of the message bus, and leaves a process beside it that ends connections
- * which lead nowhere.
+ * `kith messages watch`: executes a server of the message bus, after forking a watchdog that closes its dead
+ * connections.
  *
- * nats-server 2.9 does not ask whether the other end is there as long as it has something to send to it. So it goes on
- * handing requests to a server or a worker whose host fell silent, until TCP gives up after a quarter of an hour; and
- * to a server that hangs, for ever. It has no setting for that. Taking a route out of its file is no way either: a
- * reload may keep that route's subscriptions for good.
+ * nats-server 2.9 does not ping a peer while it has data to send to it. So it keeps routing requests to a server or
+ * worker on a dead host until TCP gives up after 15 minutes, and to a hung server forever. No setting changes that.
+ * Removing a route from its configuration does not help either: a reload may keep that route's subscriptions
+ * permanently.
  *
- * Hence this takes copies of its sockets (pidfd_getfd), and has the kernel give up whoever is silent. When the server
- * itself stands still they are shut down, so that clients and the other servers go on without it. It is not killed:
- * when it wakes it connects again.
+ * The watchdog therefore duplicates the server's sockets (pidfd_getfd), and sets TCP timeouts on them. When the server
+ * itself hangs, the watchdog shuts the sockets down, so that clients and the other servers continue without it. The
+ * server is not killed: it reconnects when it resumes.
  *
- * A second process measures the server (bus_meter.h), so that waiting for figures never delays the watch.
+ * A second process samples the server's metrics (bus_meter.h), so that this never delays the watchdog.
  */
 #include "addons/bus/nats/bus_link.h"
 #include "addons/bus/nats/nats_socket.h"
@@ -33,18 +33,19 @@
 #include <unistd.h>
 
 #define STEP_MS 1000
-#define STILL_STEPS                                                                                \
-    4 /* without an answer. Counted, not timed: a pause of the whole host is one step */
-#define TEND_STEPS 4 /* between two looks at its sockets */
+/* Steps without a response after which the server counts as hung. They are counted, not timed, so that a pause of
+ * the whole host is one step. */
+#define STILL_STEPS 4
+#define TEND_STEPS  4 /* Steps between scans of the sockets. */
 
 struct server {
     pid_t pid;
     int pidfd;
     char host[256];
-    const char *port; /* of its HTTP */
+    const char *port; /* The HTTP monitoring port. */
 };
 
-/* 0: it is no socket of TCP. */
+/* Returns the local port, or 0 if this is not an IP socket. */
 static unsigned port_of(int fd)
 {
     union {
@@ -61,7 +62,8 @@ static unsigned port_of(int fd)
     return at.any.sa_family == AF_INET ? ntohs(at.v4.sin_port) : 0;
 }
 
-/* What a listener has, its connections get. Devices and browsers are far away, and keep the kernel's patience. */
+/* Accepted connections inherit a listener's options. MQTT and WebSocket clients may be far away, and keep the
+ * kernel's default timeouts. */
 static void limit_silence(int fd, unsigned port)
 {
     if (port != PORT_BUS_MQTT && port != PORT_BUS_WEBSOCKET)
@@ -78,7 +80,7 @@ static void hang_up(int fd, unsigned port)
         shutdown(fd, SHUT_RDWR);
 }
 
-/* 0, or errno: they cannot be had. */
+/* Calls `act` for each IP socket of the server. Returns 0 or an errno value. */
 static int for_sockets(const struct server *s, void (*act)(int fd, unsigned port))
 {
     char path[48];
@@ -98,7 +100,7 @@ static int for_sockets(const struct server *s, void (*act)(int fd, unsigned port
         int fd = pidfd_getfd(s->pidfd, (int)strtol(e->d_name, NULL, 10), 0);
 
         if (fd < 0) {
-            error = errno == EBADF ? 0 : errno; /* that one was closed meanwhile */
+            error = errno == EBADF ? 0 : errno; /* EBADF: closed meanwhile. */
             continue;
         }
         unsigned port = port_of(fd);
@@ -111,7 +113,7 @@ static int for_sockets(const struct server *s, void (*act)(int fd, unsigned port
     return error;
 }
 
-/* Its first page needs no lock and no disk. One that does not listen is starting or ending. */
+/* The root page needs no lock and no disk. A server that does not listen is starting or exiting, not hung. */
 static bool stands_still(const struct server *s)
 {
     static const char request[] = "HEAD / HTTP/1.0\r\n\r\n";
@@ -162,13 +164,13 @@ static void meter(const struct server *s)
     bus_meter_run(s->host, s->port, s->pidfd);
 }
 
-/* The server does not depend on any of this. */
+/* The server does not depend on its helpers. */
 static pid_t leave(const struct server *s, void (*work)(const struct server *s))
 {
     pid_t child = s->pidfd < 0 ? -1 : spawn_fork(/* death_signal= */ 0);
 
     if (child == 0) {
-        signal(SIGHUP, SIG_IGN); /* they are meant for the server */
+        signal(SIGHUP, SIG_IGN); /* These signals are meant for the server. */
         signal(SIGTERM, SIG_IGN);
         work(s);
         _exit(0);
@@ -185,7 +187,8 @@ static void leave_watcher(struct server *s)
     if (watcher < 0)
         cannot(errno);
     else
-        prctl(PR_SET_PTRACER, watcher); /* where Yama lets only ancestors do it */
+        /* Yama may otherwise allow pidfd_getfd() only to ancestors. */
+        prctl(PR_SET_PTRACER, watcher);
 }
 
 int bus_watch(const char *address, char *const *argv)

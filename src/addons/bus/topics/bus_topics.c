@@ -1,12 +1,13 @@
 /*
- * `kith messages join`: topics of `kith publish` and subjects of the message bus of the same name are one. The service
- * BUS_TOPICS passes messages on, one way by each of two processes: so neither waits for what the other one does.
+ * `kith messages join`: connects topics of `kith publish` with the message bus subjects of the same names. The service
+ * BUS_TOPICS forwards messages with one process for each direction, so that neither blocks the other.
  *
- * Nothing goes in circles. What came from the bus is marked as such in Kith and not sent to who passes on to the bus;
- * what came from Kith has the header FROM_KITH there, and is not taken back. Of several who pass on from the bus one
- * gets each message (a queue group); to the bus there is only one at a time (partition: quorum).
+ * There are no loops. Messages from the bus are marked in Kith, and not delivered to the forwarder. Messages from Kith
+ * get the header FROM_KITH, and are not forwarded back. Forwarders from the bus share a queue group, so one gets each
+ * message. Only one forwarder to the bus runs at a time (partition: quorum).
  *
- * The daemon's socket is root's: both open it, then are nobody. Whoever loses a connection ends, and is started again.
+ * Both processes open the daemon's socket as root, and then drop privileges. A process that loses a connection exits,
+ * and the service is restarted.
  */
 #include "addons/bus/nats/bus_link.h"
 #include "lib/base/own_user.h"
@@ -23,12 +24,12 @@
 #include <unistd.h>
 
 #define FROM_KITH "Kith-Topic"
-#define PATTERNS  (BUS_SPEC_SUBSCRIBE_MAX_ITEMS / 2) /* each may be two subjects */
+#define PATTERNS  (BUS_SPEC_SUBSCRIBE_MAX_ITEMS / 2) /* Each pattern may need two subjects. */
 #define LEASE_MS  10000
 #define RENEW_US  (3 * KITH_SEC)
 #define FLUSH_US  (10 * KITH_SEC)
 #define TOGETHER  PUBLISH_PAYLOADS_MAX_ITEMS
-#define BYTES_MAX (1u << 20) /* of one request to the peer */
+#define BYTES_MAX (1u << 20) /* Payload bytes per request to the daemon. */
 #define QUIET_US  (60 * KITH_SEC)
 
 #define TEXT(s)                                                                                    \
@@ -38,7 +39,7 @@
 
 /* ---- joining ---- */
 
-/* The subjects of all patterns: deploy.# is deploy.> and deploy. */
+/* Converts the patterns to subjects: `deploy.#` becomes `deploy.>` and `deploy`. */
 static int read_patterns(struct connection *conn, struct bus_topics topics,
                          struct bytes ret[BUS_SPEC_SUBSCRIBE_MAX_ITEMS], uint32_t *ret_n)
 {
@@ -70,7 +71,7 @@ int bus_topics_join(struct connection *conn, struct bus_topics topics)
     static const struct pair env[] = {{TEXT("KITH_MESSAGES"), TEXT(".")},
                                       {TEXT("KITH_MESSAGES_NAME"), TEXT(BUS_TOPICS)}};
     struct bytes subjects[BUS_SPEC_SUBSCRIBE_MAX_ITEMS], argv[3 + PATTERNS];
-    uint32_t n, argv_n = 1; /* the program itself is filled in */
+    uint32_t n, argv_n = 1; /* argv[0] is filled in later. */
     int status = read_patterns(conn, topics, subjects, &n);
 
     if (status)
@@ -82,9 +83,9 @@ int bus_topics_join(struct connection *conn, struct bus_topics topics)
     return bus_run_own(conn,
                        &(struct service_spec){
                            .name = bytes_str(BUS_TOPICS),
-                           .user = bytes_str("root"), /* of whom it is rid soon */
+                           .user = bytes_str("root"), /* Dropped right after the start. */
                            .partition = PARTITION_QUORUM,
-                           .stop = {.grace_ms = 2000}, /* after a loss the next one waits for it */
+                           .stop = {.grace_ms = 2000}, /* Short, because a failover waits for it. */
                            .env = env,
                            .env_n = 2,
                            .bus = {.uses = true,
@@ -95,7 +96,7 @@ int bus_topics_join(struct connection *conn, struct bus_topics topics)
                        argv, argv_n);
 }
 
-/* ---- passing on ---- */
+/* ---- forwarding ---- */
 
 int bus_own_peer(struct connection *conn)
 {
@@ -115,7 +116,7 @@ int bus_drop_root(const char *service)
     return KITH_DONE;
 }
 
-/* What cannot pass is said once a minute at most. */
+/* Logs a dropped message, at most once a minute. */
 static void tell_lost(const struct bytes *name, const char *why)
 {
     static kith_time next_us;
@@ -148,7 +149,7 @@ static void post(struct bus_link *b, const struct topic_delivery *d)
     buf_deinit(&headers);
 }
 
-/* False: a connection is lost. */
+/* Returns false if a connection is lost. */
 static bool take_from_kith(struct connection *conn, struct bus_link *b, const struct ask *a,
                            uint64_t *taken)
 {
@@ -166,7 +167,8 @@ static bool take_from_kith(struct connection *conn, struct bus_link *b, const st
             return false;
         connection_send(conn, WIRE_TAKEN, &(struct taken){.subscription = 1, .count = *taken});
     }
-    return nats_next(b->nats, &f, /* until_us= */ 0) != NATS_LOST; /* which answers its server */
+    /* This responds to the server's PINGs. */
+    return nats_next(b->nats, &f, /* until_us= */ 0) != NATS_LOST;
 }
 
 static int pass_to_bus(struct connection *conn, struct bus_topics topics, struct bus_link *b)
@@ -207,7 +209,7 @@ static int pass_to_bus(struct connection *conn, struct bus_topics topics, struct
 
 /* ---- from the bus ---- */
 
-struct inward { /* messages of one topic and trace that go to the peer at once */
+struct inward { /* Messages of one topic and trace, for one request to the daemon. */
     struct connection *conn;
     struct arena mem;
     struct bytes topic, payloads[TOGETHER];
@@ -247,7 +249,8 @@ static int take_from_bus(struct inward *w, const struct nats_frame *f)
         tell_lost(&f->subject, "a topic's messages are limited to 64 KiB");
         return status;
     }
-    if (memchr(f->subject.data, '/', f->subject.len)) { /* rights on the bus took it for a letter */
+    /* The bus's permissions treated / as an ordinary character. */
+    if (memchr(f->subject.data, '/', f->subject.len)) {
         tell_lost(&f->subject, "a / would separate words in a topic");
         return status;
     }
@@ -296,7 +299,8 @@ int bus_topics_pass(struct connection *conn, struct bus_topics topics)
         status = bus_open(&b, conn);
     if (status == KITH_DONE)
         status = bus_drop_root(BUS_TOPICS);
-    if (status == KITH_DONE && !back) { /* only now: who becomes another loses this */
+    /* Only now: changing the user id clears the parent-death signal. */
+    if (status == KITH_DONE && !back) {
         status = spawn_die_with(parent, SIGKILL) ? pass_from_bus(conn, topics, &b) : KITH_FAILED;
     } else if (status == KITH_DONE) {
         status = pass_to_bus(conn, topics, &b);

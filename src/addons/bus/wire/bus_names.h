@@ -8,12 +8,12 @@
 #define BUS_DEAD_ADVISORY "$JS.EVENT.ADVISORY.CONSUMER.MAX_DELIVERIES." /* STREAM.CONSUMER follow */
 
 #define BUS_TOPICS "kith-topics" /* the service that joins topics with subjects */
-#define BUS_LATER  "KITH-LATER"  /* the stream of messages that come later: later.SUBJECT */
+#define BUS_LATER  "KITH-LATER"  /* The stream of delayed messages: later.SUBJECT. */
 
-#define BUS_PARKED "kith-grow" /* before the only subject of a stream that is being saved to grow */
-#define BUS_CLOSED "_CLOSED."  /* before each subject of a queue that takes no messages for now */
+#define BUS_PARKED "kith-grow" /* Subject prefix of a stream that `kith messages grow` is saving. */
+#define BUS_CLOSED "_CLOSED."  /* Subject prefix of a queue that is closed to publishers. */
 
-/* Behind QUEUE@CLUSTER: the copy of a queue that this cluster stands by for. */
+/* Suffix of QUEUE@CLUSTER for the standby copy of a realm's queue. */
 #define BUS_STANDBY "_standby"
 
 #endif

@@ -18,7 +18,7 @@ static struct bytes trim(struct bytes text)
     return ascii_trim(text, " \t");
 }
 
-/* Takes the text up to the next `end`, or all of it. */
+/* Consumes the text up to the next `end`, or all of it. */
 static struct bytes take_until(struct bytes *text, uint8_t end)
 {
     const uint8_t *at = text->len ? memchr(text->data, end, text->len) : NULL;
@@ -54,7 +54,7 @@ bool nats_number_read(uint64_t *ret, struct bytes text)
     return text.len > 0;
 }
 
-/* Operations are written in capitals, and may be in small letters. */
+/* Case-insensitive; `name` must be in upper case. */
 static bool is_operation(struct bytes word, const char *name)
 {
     if (word.len != strlen(name))
@@ -70,8 +70,8 @@ static bool is_operation(struct bytes word, const char *name)
 
 /* ---- frames ---- */
 
-/* `line` is what follows MSG (SUBJECT SID [REPLY] SIZE) or HMSG (SUBJECT SID [REPLY] HEADERS SIZE), `rest` what
- * is behind the line. */
+/* `line` has the arguments of MSG (SUBJECT SID [REPLY] SIZE) or HMSG (SUBJECT SID [REPLY] HEADERS SIZE). `rest` is
+ * the input after that line. */
 static int read_message(struct nats_frame *ret, size_t *ret_size, struct bytes line,
                         struct bytes rest, bool has_headers)
 {

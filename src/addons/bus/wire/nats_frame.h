@@ -7,13 +7,13 @@
 #include "lib/base/buf.h"
 
 #define NATS_LINE_MAX 65536u      /* INFO grows with the number of servers */
-#define NATS_BODY_MAX (64u << 20) /* payload and headers: what max_payload may be at most */
+#define NATS_BODY_MAX (64u << 20) /* Payload and headers: the highest possible max_payload. */
 
 enum nats_kind { NATS_OK, NATS_INFO, NATS_PING, NATS_PONG, NATS_ERROR, NATS_MESSAGE };
 
-struct nats_frame { /* points into what was read */
+struct nats_frame { /* Points into the input buffer. */
     enum nats_kind kind;
-    struct bytes text;           /* NATS_INFO: JSON; NATS_ERROR: why, without its quotes */
+    struct bytes text;           /* JSON for NATS_INFO; the unquoted message for NATS_ERROR. */
     struct bytes subject, reply; /* of a message */
     struct bytes headers, payload;
 };
@@ -26,35 +26,36 @@ struct nats_message { /* headers: lines of "Name: value\r\n", or empty */
 
 enum { NATS_MORE = 1, NATS_BAD = 2 };
 
-/* The frame that `in` begins with, and its size. NATS_MORE: it is not all there. NATS_BAD: no server says such. */
+/* Parses the frame at the start of `in`, and sets its size. Returns 0, NATS_MORE if it is incomplete, or NATS_BAD if
+ * it is malformed. */
 int nats_frame_read(struct nats_frame *ret, size_t *ret_size, struct bytes in);
 
-/* A message without a payload may be the server's own word: 404 there is none, 408 not in time, 503 nobody listens.
- * 0: it is a message like any other. */
+/* Returns the code of a server status message, such as 404 (no messages), 408 (timeout) or 503 (no responders); 0
+ * for an ordinary message. */
 unsigned nats_frame_status(const struct nats_frame *f);
 
-/* Digits alone, up to the largest number. */
+/* Parses an unsigned decimal. Returns false for any other character, or if the number is too large. */
 bool nats_number_read(uint64_t *ret, struct bytes text);
 
-/* Headers without the version in front and the empty line behind. */
+/* Strips the version line and the final empty line from a header block. */
 struct bytes nats_frame_lines(struct bytes headers);
 
-/* The value of a header of these lines, whose name is compared as it is written; empty if there is none. */
+/* Returns the value of a header, or an empty string. The name is case-sensitive. */
 struct bytes nats_frame_header(struct bytes lines, const char *name);
 
-/* What is known of a message that a consumer of JetStream handed out, by the subject that it is acknowledged to. */
+/* Metadata of a message from a JetStream consumer, encoded in its acknowledgement subject. */
 struct nats_delivery {
-    uint64_t tries; /* this one, too */
-    uint64_t seq;   /* in its stream */
+    uint64_t tries; /* Deliveries, including this one. */
+    uint64_t seq;   /* Sequence number in the stream. */
     int64_t at_ms;  /* when it was stored, since 1970 */
 };
 
-/* False: it is no such subject. */
+/* Returns false if `reply` is not an acknowledgement subject. */
 bool nats_delivery_read(struct nats_delivery *ret, struct bytes reply);
-/* Of an error: a message was not let through, which leaves the connection as it is. */
+/* Whether an error frame is a denied publish, which leaves the connection usable. */
 bool nats_frame_refuses_publish(const struct nats_frame *f);
 
-/* Appends the application's header lines: without those of the servers, of dead letters and of delays. */
+/* Appends the application's header lines, omitting Nats-*, Dead-* and Later-*. */
 void bus_headers_copy(struct buf *out, struct bytes lines);
 
 #endif

@@ -46,7 +46,7 @@ static bool request_one(struct replicator_driver *d, struct nats_message m, stru
     return r == 0;
 }
 
-/* False: some had no response. */
+/* Returns false if any request had no response. */
 static bool request_all(struct replicator_driver *d, const struct nats_message *m, size_t n,
                         void (*take)(void *arg, size_t i, const struct nats_frame *f), void *arg)
 {
@@ -59,7 +59,8 @@ static bool request_all(struct replicator_driver *d, const struct nats_message *
     return r == 0;
 }
 
-/* As bus_try(), with one attempt and no message. `name` and `body` may be NULL, and `body` is taken over. */
+/* As bus_api_try(), but makes one attempt and reports no error. `name` and `body` may be NULL. Takes ownership of
+ * `body`. */
 static json_t *call_api(struct replicator_driver *d, const char *what, const char *name,
                         json_t *body, struct bus_refusal *ret)
 {
@@ -274,7 +275,7 @@ static json_int_t limit_of(int64_t value)
     return value > 0 ? value : -1;
 }
 
-/* Decoded texts are valid UTF-8, but may have no address when they are empty. */
+/* Decoded strings are valid UTF-8, but an empty one may have a NULL pointer. */
 static json_t *string_of(struct bytes text)
 {
     return json_stringn(text.len ? (const char *)text.data : "", text.len);
@@ -497,7 +498,7 @@ static bool delete_messages(void *context, const char *stream, const uint64_t *s
 
 struct publishing {
     enum publish_outcome *outcomes;
-    size_t first; /* that was refused */
+    size_t first; /* Index of the first refused message. */
     struct bus_refusal refusal;
 };
 

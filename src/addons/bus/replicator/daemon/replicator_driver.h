@@ -7,12 +7,12 @@
 #include "addons/bus/nats/bus_link.h"
 #include "addons/bus/replicator/replicator_io.h"
 
-struct replicator_driver { /* zeroed but for `conn` */
+struct replicator_driver { /* Zero all fields except `conn`. */
     struct connection *conn;
     struct bus_link link;
-    kith_time open_us;  /* no connection is attempted before */
-    kith_time quiet_us; /* no timeout is logged before */
-    unsigned turn;      /* of the server that is tried first */
+    kith_time open_us;  /* Earliest time of the next connection attempt. */
+    kith_time quiet_us; /* Timeouts are not logged before this time. */
+    unsigned turn;      /* Selects the server that is tried first. */
     uint64_t timeouts;
 };
 

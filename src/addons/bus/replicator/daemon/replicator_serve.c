@@ -3,7 +3,7 @@
 #include "addons/bus/replicator/replicator.h"
 #include "core/control/services/bus.h"
 
-#define TAKE_MAX 64 /* messages in a row, before the lanes run again */
+#define TAKE_MAX 64 /* Messages handled before the lanes run again. */
 
 static kith_time read_clock(void *context)
 {
@@ -43,7 +43,7 @@ static void send_parcel(void *context, const struct carry_parcel *parcel)
     connection_send(d->conn, WIRE_CARRY_PARCEL, parcel);
 }
 
-/* Waits for one message of the daemon, and takes those that have arrived behind it. */
+/* Waits for one message from the daemon, and also handles those already queued. */
 static int take_messages(struct connection *conn, struct replicator *r, kith_time until_us)
 {
     for (int i = 0; i < TAKE_MAX; i++) {
@@ -87,7 +87,7 @@ int bus_replicator_serve(struct connection *conn)
                                .send_parcel = send_parcel};
 
     replicator_driver_attach(&driver, &io);
-    /* No run sends a parcel each microsecond, so these numbers follow those of earlier runs. */
+    /* No run sends a batch every microsecond, so these numbers exceed those of earlier runs. */
     struct replicator *r = replicator_new(&io, (uint64_t)(clock_wall_us() / KITH_MS) * 1000);
     int status = bus_own_peer(conn);
 

@@ -8,12 +8,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define CACHE_BYTES (16u << 20) /* of what one request asks for twice */
+#define CACHE_BYTES (16u << 20) /* Cache for repeated calls of pure functions. */
 
 struct many {
     struct caller *c;
     struct call_graph *graph;
-    struct call_step steps[CALL_GRAPH_MAX]; /* by number: what was asked */
+    struct call_step steps[CALL_GRAPH_MAX]; /* Calls in flight, by number. */
     struct call_watch watches[CALL_GRAPH_MAX];
     kith_time looked_us;
     size_t waiting;
@@ -39,7 +39,7 @@ static void take_result(struct many *m, const struct call_step *s, struct bytes 
         call_graph_failed(m->graph, s->number, "its result is not JSON");
 }
 
-/* Makes it, unless it cannot be right, or its result is known already. */
+/* Sends a call, unless its arguments are invalid or its result is cached. */
 static void make(struct many *m, const struct call_step *s)
 {
     struct known_function *known = function_book_find(&m->c->book, bytes_str(s->function));
@@ -82,7 +82,7 @@ static void take(struct many *m, const struct call_step *s, const struct nats_fr
     buf_deinit(&why);
 }
 
-/* None of those that are out will be answered. */
+/* Fails all calls in flight. */
 static void give_up(struct many *m, const char *why)
 {
     for (size_t i = 0; i < CALL_GRAPH_MAX; i++) {
@@ -93,7 +93,7 @@ static void give_up(struct many *m, const char *why)
     m->waiting = 0;
 }
 
-/* Calls that count as lost are made again where that does no harm; else they have failed. */
+/* Retries lost calls that are repeatable, and fails the others. */
 static void repeat_lost(struct many *m, kith_time now_us, const char *why)
 {
     m->looked_us = now_us;
@@ -130,7 +130,7 @@ static void take_frame(struct many *m, const struct nats_frame *f, kith_time now
         take(m, &m->steps[i], f);
 }
 
-/* The caller's own server is lost, and with it the answers to all calls that are out. */
+/* The caller's server is lost, and with it the responses to all calls in flight. */
 static void move(struct many *m)
 {
     if (clock_now_us() >= m->c->until_us || caller_move(m->c)) {

@@ -11,7 +11,7 @@
 #define NOBODY    503
 #define SETTLE_US (10 * KITH_SEC) /* a worker notices within 8 s that its server is silent */
 
-/* Whoever was called itself calls others in the time that it has left. */
+/* Deadline propagation: a program that serves a call passes on only its remaining time. */
 void caller_renew(struct caller *c)
 {
     const char *deadline = getenv("KITH_DEADLINE");
@@ -27,9 +27,9 @@ void caller_hear_signs(struct nats *n)
     const char *name = nats_chunks(n);
     struct buf all = {0};
 
-    if (getenv("KITH_MESSAGES_NAME")) /* services may not */
+    if (getenv("KITH_MESSAGES_NAME")) /* Services lack this permission. */
         return;
-    /* Below the inbox, as the last word of this name is. */
+    /* Replace the last token of the inbox subject with a wildcard. */
     buf_printf(&all, BUS_ALIVE "%.*s>", (int)(strrchr(name, '.') + 1 - name), name);
     nats_subscribe(n, buf_cstr(&all), "");
     buf_deinit(&all);
@@ -43,10 +43,10 @@ int caller_open(struct caller *c, struct connection *conn)
 
     if (status)
         return status;
-    if (!getenv("KITH_MESSAGES")) /* services cannot ask what there is */
+    if (!getenv("KITH_MESSAGES")) /* Services cannot list the functions. */
         bus_learn_functions(conn, NULL, &c->book);
     caller_hear_signs(c->bus.nats);
-    /* A server reads its accounts again for a new token, and then closes connections that it was greeting. */
+    /* A server reloads its accounts for a new token, and then closes connections that were in their handshake. */
     if (c->bus.holder.is && nats_ping(c->bus.nats, c->until_us) == NATS_LOST)
         return caller_move(c);
     return KITH_DONE;
@@ -77,7 +77,7 @@ void caller_post(struct caller *c, const char *function, const char *text, uint6
     kith_time left_us = c->until_us - clock_now_us();
 
     buf_reset(&c->headers);
-    /* Headers take servers longer than a small payload: the usual time goes without saying. */
+    /* Headers cost servers more than a small payload, so the default timeout is omitted. */
     if (left_us > BUS_USUAL_MS * KITH_MS || left_us < (BUS_USUAL_MS - 1000) * KITH_MS)
         buf_printf(&c->headers, BUS_TIMEOUT ": %lld\r\n",
                    (long long)(left_us > 0 ? left_us / KITH_MS : 0));
@@ -112,7 +112,7 @@ bool caller_is_early(const struct caller *c, const char *function, const struct 
            caller_may_repeat(c, function);
 }
 
-/* What JetStream answers to a message that it has kept. Only older servers write the blank. */
+/* Matches JetStream's publish acknowledgement. Only older servers write the space. */
 bool caller_is_receipt(const struct nats_frame *f)
 {
     char start[160], end = 0;
@@ -153,7 +153,7 @@ json_t *caller_parse(const char *text, size_t len)
 
 enum { GONE = NATS_LOST + 1, NO_SERVER };
 
-/* 0: an answer; NATS_LATE; NATS_LOST; GONE: who worked on it is; NO_SERVER, which has been said. */
+/* Returns 0 with the response in *f, NATS_TIMEOUT, NATS_LOST, WORKER_LOST, or NO_SERVER, which is already reported. */
 static int await_response(struct caller *c, const char *function, const char *text,
                           struct nats_frame *f)
 {

@@ -1,8 +1,8 @@
 #ifndef KITH_BUS_CALLER_H
 #define KITH_BUS_CALLER_H
 /*
- * What `kith call` and `kith call many` share: the connection, sending a call, and knowing when it is lost. A call
- * that is lost is sent again only if its function is pure or idempotent. Rules share what needs no `struct caller`.
+ * The RPC client of `kith call` and `kith call many`: it connects, sends calls, and detects lost calls. A lost call is
+ * sent again only if its function is pure or idempotent. Rules also use the functions that take no `struct caller`.
  */
 #include "addons/bus/nats/bus_link.h"
 #include "addons/bus/rpc/async_call.h"
@@ -13,10 +13,10 @@
     "a queue or stream accepts that subject, and stored the call as a message: rename the function"
 
 struct caller {
-    struct bus_link bus; /* without a connection once no server could be reached */
+    struct bus_link bus; /* bus.nats is NULL after a failed reconnect. */
     struct function_book book;
     kith_time until_us;
-    kith_time settled_us; /* workers that lost the same server are back by then */
+    kith_time settled_us; /* Workers that lost the same server have reconnected by then. */
     struct buf headers;
     uint64_t tokens;
     struct call_cache *cache; /* results of pure functions, for caller_call_many() */
@@ -24,20 +24,21 @@ struct caller {
 
 int caller_open(struct caller *c, struct connection *conn);
 void caller_close(struct caller *c);
-void caller_renew(struct caller *c); /* the next call has its whole time */
-/* Its server is lost: goes to another one. No answer to a former call comes there. */
+void caller_renew(struct caller *c); /* Restarts the timeout for the next call. */
+/* Connects to another server after a loss. Responses to earlier calls do not arrive there. */
 int caller_move(struct caller *c);
 
 void caller_post(struct caller *c, const char *function, const char *text, uint64_t token);
-/* Has the connection hear signs of life for its calls; and whether this is one, for the call with *token. */
+/* Subscribe to the heartbeats for this connection's calls; recognize such a heartbeat, and get its call's token. */
 void caller_hear_signs(struct nats *n);
 bool caller_is_sign(const struct nats *n, const struct nats_frame *f, uint64_t *token);
-/* It may be called once more when nobody knows whether it was done. */
+/* Whether a call with an unknown outcome may be retried. */
 bool caller_may_repeat(const struct caller *c, const char *function);
-/* Nobody answers it, but that may be since its workers are changing their server, too: it is to be sent again. */
+/* Whether to retry a call that had no responders, because its workers may still be reconnecting too. */
 bool caller_is_early(const struct caller *c, const char *function, const struct nats_frame *f);
-bool caller_is_receipt(const struct nats_frame *f); /* no result, but CALLER_KEPT */
-/* Why it is no result; false: it is one. */
+/* Whether a stream acknowledged the call as a message: CALLER_STORED. */
+bool caller_is_receipt(const struct nats_frame *f);
+/* Returns true, with the reason in *why, if the frame is an error instead of a result. */
 bool caller_is_refused(const struct caller *c, const char *function, const struct nats_frame *f,
                        struct buf *why);
 

@@ -1,7 +1,7 @@
 /*
- * `kith functions serve`: answers the functions of a service by running a program for each call. It is a micro service
- * of NATS as any client can be one: a request to the function's subject, in a queue group; errors in the headers
- * Nats-Service-Error and -Code; $SRV.PING, INFO and STATS say what it is.
+ * `kith functions serve`: serves the functions of a service by running a program for each call. It follows the NATS
+ * micro service protocol: requests arrive on the function's subject, in a queue group; errors are in the headers
+ * Nats-Service-Error and -Code; $SRV.PING, INFO and STATS describe the service.
  */
 #include "addons/bus/nats/bus_link.h"
 #include "addons/bus/rpc/call_cache.h"
@@ -20,10 +20,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#define AT_ONCE     32   /* programs */
-#define JOBS        1024 /* calls, with those that wait for a program to end */
+#define AT_ONCE     32   /* Concurrent programs. */
+#define JOBS        1024 /* Running and queued calls. */
 #define CACHE_BYTES (32u << 20)
-#define LONGEST_MS  110000 /* servers let nobody answer what was asked two minutes ago */
+#define LONGEST_MS  110000 /* Servers permit a reply only within two minutes of the request. */
 #define DRAIN_US    (200 * KITH_MS)
 
 struct job {
@@ -43,7 +43,7 @@ struct worker {
     char id[ULID_TEXT_LEN + 1];
     char *const *argv;
     struct call_cache *cache;
-    struct job jobs[JOBS]; /* in the order in which they came */
+    struct job jobs[JOBS]; /* In order of arrival. */
     size_t jobs_n, running;
     uint64_t answered, failed;
 };
@@ -56,11 +56,11 @@ static void end(int signal)
     told_to_end = 1;
 }
 
-/* ---- answers ---- */
+/* ---- responses ---- */
 
 static void answer(struct worker *w, const char *reply, struct bytes text)
 {
-    /* Any header tells a result from a stream's receipt: caller_is_receipt(). */
+    /* Any header distinguishes a result from a stream's acknowledgement: see caller_is_receipt(). */
     const char *mark = bytes_starts(text, bytes_str("{\"stream\"")) ? "Kith-Result: true\r\n" : "";
 
     w->answered++;
@@ -158,7 +158,7 @@ static struct bytes trimmed(struct bytes text)
 static void give_result(struct worker *w, const struct job *j)
 {
     struct bytes said = trimmed(buf_bytes(&j->program.output));
-    struct bytes text = said.len ? said : bytes_str("null"); /* it had nothing to say */
+    struct bytes text = said.len ? said : bytes_str("null"); /* No output means null. */
     json_error_t error;
     json_t *result = json_exact_read(text, 0, &error);
     const struct function_spec *s = &j->function->spec;
@@ -185,7 +185,7 @@ static void give_result(struct worker *w, const struct job *j)
     buf_deinit(&why);
 }
 
-/* At once, then every second: its caller notices when this ends before the call does. */
+/* Sent immediately and then every second, so that the caller notices if this worker dies. */
 static void tell(struct worker *w, struct job *j, kith_time now_us)
 {
     struct buf to = {0};
@@ -199,7 +199,7 @@ static void tell(struct worker *w, struct job *j, kith_time now_us)
     j->tell_us = now_us + KITH_SEC;
 }
 
-/* What programs have said; and those whose caller waits no longer are ended. */
+/* Responds to finished jobs, kills those that timed out, and starts queued ones. */
 static void go_on(struct worker *w)
 {
     kith_time now_us = clock_now_us();
@@ -212,7 +212,7 @@ static void go_on(struct worker *w)
         if (!over && !j->late)
             tell(w, j, now_us);
 
-        if (told_to_end && j->patient && !j->runs) { /* it might not get its turn here */
+        if (told_to_end && j->patient && !j->runs) { /* It might not start before the shutdown. */
             hand_back(w, j->reply);
             over = true;
         } else if (!over && !j->late && now_us >= j->until_us) {
@@ -284,7 +284,7 @@ static void take_call(struct worker *w, const struct nats_frame *f)
                          .until_us = patient ? KITH_NEVER : clock_now_us() + span_us_of(f),
                          .span_us = span_us_of(f),
                          .patient = patient};
-        tell(w, &w->jobs[w->jobs_n - 1], clock_now_us()); /* before anything can go wrong */
+        tell(w, &w->jobs[w->jobs_n - 1], clock_now_us()); /* Before anything can fail. */
     }
     buf_deinit(&why);
 }
@@ -353,7 +353,7 @@ static void tell_of_itself(struct worker *w, const struct nats_frame *f)
     buf_deinit(&type);
 }
 
-/* All that has come. */
+/* Handles all received messages. */
 static int take_all(struct worker *w)
 {
     struct nats_frame f;
@@ -397,18 +397,17 @@ static void subscribe(struct worker *w)
     nats_subscribe(w->nats, "$SRV.>", "");
 }
 
-/* Until it is told to end, and has done what it has taken: KITH_DONE; or the connection is lost. */
+/* Returns KITH_DONE after SIGTERM, once all accepted calls are finished, or KITH_FAILED if the connection is lost. */
 static int serve(struct worker *w)
 {
     kith_time end_us = KITH_NEVER;
 
-    nats_bear_refusals(
-        w->nats); /* one answer that may no longer be given is no reason to drop the others */
+    nats_bear_refusals(w->nats); /* One denied reply must not drop the other calls. */
     subscribe(w);
     for (;;) {
         if (told_to_end && end_us == KITH_NEVER) {
             nats_unsubscribe(w->nats);
-            end_us = clock_now_us() + DRAIN_US; /* what is on its way comes still */
+            end_us = clock_now_us() + DRAIN_US; /* Requests in transit still arrive. */
         }
         go_on(w);
         if (take_all(w) == NATS_LOST || nats_watch(w->nats) == NATS_LOST)
@@ -420,7 +419,7 @@ static int serve(struct worker *w)
     }
 }
 
-/* Answers to a connection's requests go over that one alone. */
+/* Aborts all jobs: a reply is permitted only on the connection that received the request. */
 static void drop_all(struct worker *w)
 {
     int status;
@@ -443,7 +442,7 @@ static int learn(struct worker *w)
     char here[PATH_MAX];
 
     if (!folder && getcwd(here, sizeof(here)))
-        setenv("KITH_MESSAGES", here, 1); /* programs may call others */
+        setenv("KITH_MESSAGES", here, 1); /* So that programs can call other functions. */
     buf_printf(&path, "%s/functions.json", folder ? folder : ".");
     int r = file_read(&text, buf_cstr(&path), 1 << 20);
     bool good = r == 0 && function_book_read(&w->book, buf_bytes(&text), &w->service);

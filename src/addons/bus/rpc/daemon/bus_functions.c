@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-#define INFO_US (200 * KITH_MS) /* micro services answer within */
+#define INFO_US (200 * KITH_MS) /* Time to collect responses to $SRV.INFO. */
 
 static bool bus_runs(struct connection *conn)
 {
@@ -36,7 +36,7 @@ static struct bytes text_of(const json_t *object, const char *name)
     return bytes_str(text ? text : "");
 }
 
-/* What a micro service of NATS says of itself; what its metadata have not is not known. */
+/* Adds the endpoints from a NATS micro service's INFO response. Properties missing from its metadata stay empty. */
 static void add_found(struct function_book *ret, struct bytes text)
 {
     json_t *info = json_loadb((const char *)text.data, text.len, 0, NULL);

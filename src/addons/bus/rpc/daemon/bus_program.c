@@ -10,7 +10,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define SAID_MAX 4096u /* of what it complains, the end */
+#define SAID_MAX 4096u /* Only the tail of stderr is kept. */
 
 static void close_it(int *fd)
 {
@@ -78,13 +78,14 @@ static void feed(struct program *p)
         if (n < 0 && (errno == EAGAIN || errno == EINTR))
             return;
         if (n < 0)
-            break; /* it does not want it */
+            break; /* The program closed its stdin. */
         p->written += (size_t)n;
     }
     close_it(&p->in);
 }
 
-/* All that there is now. What is over `most` is dropped at the front, where `newest`, else it ends it. */
+/* Reads all available data. Beyond `max` bytes, drops the oldest data if `newest` is set, and otherwise kills the
+ * program. */
 static void take(struct program *p, int *fd, struct buf *to, size_t most, bool newest)
 {
     while (*fd >= 0) {
@@ -114,7 +115,8 @@ bool program_go_on(struct program *p, int *status)
     bool over = waitid(P_PID, (id_t)p->pid, &info, WEXITED | WNOHANG | WNOWAIT) == 0 && info.si_pid;
 
     if (over) {
-        kill(-p->pid, SIGKILL); /* what it has left running: its number is nobody else's yet */
+        /* Kill leftover children before reaping, while the pid cannot be reused. */
+        kill(-p->pid, SIGKILL);
         waitpid(p->pid, status, 0);
     } else {
         feed(p);

@@ -11,24 +11,25 @@
 #include <sys/types.h>
 
 #define PROGRAM_OUTPUT_MAX (1u << 20)
-#define PROGRAM_POLLS      4 /* what one is waited for by */
+#define PROGRAM_POLLS      4 /* Poll entries per program. */
 
 struct program {
     pid_t pid;
-    int ended, in, out, err; /* descriptors; -1: closed. `ended` is readable once it has */
+    int ended, in, out, err; /* -1 if closed. */
     struct buf input, output, said;
     size_t written;
 };
 
-/* 0, or errno: there is no such program, for example. `input` is copied. */
+/* Returns 0 or an errno value. `input` is copied. */
 int program_start(struct program *p, char *const *argv, char *const *env, struct bytes input);
 size_t program_polls(const struct program *p, struct pollfd *ret);
-/* Gives and takes what can be now. True: it has ended, *status is as of waitpid(), all that it said is here. */
+/* Transfers input and output without blocking. Returns true once the program has exited; *status is then as from
+ * waitpid(), and all output has been read. */
 bool program_go_on(struct program *p, int *status);
-void program_kill(struct program *p); /* it ends at once; program_go_on() tells */
+void program_kill(struct program *p); /* Sends SIGKILL; program_advance() reports the exit. */
 void program_deinit(struct program *p);
 
-/* Its last word: a line, or how it ended. */
+/* Appends why the program failed: an oversized result, its last line on stderr, or how it exited. */
 void program_why(const struct program *p, int status, struct buf *out);
 
 #endif

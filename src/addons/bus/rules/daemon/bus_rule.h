@@ -19,29 +19,31 @@
 #define BUS_RULE_CALLABLE  "callable.json" /* a file of BUS_RULE_HELPER: ${messages.callable} */
 #define BUS_RULE_DO_HELPER "kith-do"
 #define BUS_RULE_DO_QUEUE  "KITH-DO"
-#define BUS_RULE_DO        "$KITH.do"  /* commands come to $KITH.do.RULE */
-#define BUS_RULE_HOPS      "Rule-Hops" /* how many rules a message is the result of */
-#define BUS_RULE_SINCE                                                                             \
-    "Rule-Since" /* where a rule begins, ms since 1970; without it with what comes */
+#define BUS_RULE_DO        "$KITH.do" /* Commands are published to $KITH.do.RULE. */
+/* Header: the number of rules that a message has passed through. */
+#define BUS_RULE_HOPS "Rule-Hops"
+/* Header: the time from which a rule reads, in ms since 1970. Without it, the rule reads only new messages. */
+#define BUS_RULE_SINCE "Rule-Since"
 
-/* What a stream hands out in its order, from somewhere on, to this connection alone. It ends when nobody asks. */
+/* An ephemeral pull consumer that reads a stream in order. The server deletes it when it is idle. */
 struct bus_tap {
     char stream[80], consumer[80];
-    uint64_t left; /* that it had when it was opened */
+    uint64_t left; /* Messages pending when it was opened. */
 };
-struct bus_from { /* the first that is given */
+struct bus_from { /* A start position; the first field that is set applies. */
     uint64_t seq;
     int64_t at_ms;
-    bool all; /* else what comes from now on */
+    bool all; /* From the oldest message; otherwise only new ones. */
 };
 int bus_tap_open(struct bus_link *b, struct bus_tap *ret, const char *stream, const char *subject,
                  struct bus_from from);
-/* Asks for more; waits_ms 0: of what there is. The token's answer says that there are no more. */
+/* Sends a pull request. With a waits_ms of 0, it returns only existing messages. A reply with `token` ends the
+ * request early. */
 void bus_tap_ask(const struct bus_tap *t, struct nats *n, size_t batch, int64_t waits_ms,
                  uint64_t token);
 bool bus_tap_gave(const struct bus_tap *t, const struct nats_frame *f, struct nats_delivery *ret);
 
-struct bus_rules_read { /* of a file */
+struct bus_rules_read { /* The rules of one file. */
     const struct rule_spec *specs;
     size_t n;
 };
@@ -58,158 +60,162 @@ struct bus_rule_replay {
 int bus_rule_replay(struct bus_link *b, const struct bus_rule_replay *replay,
                     struct rule_counts *ret, struct arena *mem);
 
-/* The stream that keeps such subjects, and the number of its last message (may be NULL). KITH_FAILED: none or several
- * do, or it is a queue, which has been said. */
+/* Finds the stream that stores `subject`, and its last sequence number (ret_last may be NULL). Reports an error and
+ * returns KITH_FAILED unless there is exactly one such stream, and it is not a queue. */
 int bus_rule_stream(struct bus_link *b, char *ret, size_t size, struct bytes subject,
                     uint64_t *ret_last);
 
-/* A key of a bucket, or several with *: $KV.BUCKET.KEY, in the stream KV_BUCKET. */
+/* Creates a KV bucket if it is missing. Its keys are the subjects $KV.BUCKET.KEY of the stream KV_BUCKET. */
 int bus_bucket_prepare(struct bus_link *b, const char *bucket);
-/* 0; BUS_NONE; BUS_WRONG, which has been said. */
+/* Returns 0, BUS_NONE, or BUS_READ_ERROR after reporting it. */
 int bus_bucket_get(struct bus_link *b, struct bus_stored *ret, const char *bucket, const char *key,
                    struct arena *mem);
 
-/* Of Kith's own buckets: those that the key, which may have wildcards, stands for are gone without a trace. */
+/* Deletes the keys that match `key`, which may have wildcards, without leaving tombstones. Only for Kith's own
+ * buckets. */
 int bus_bucket_erase(struct bus_link *b, const char *bucket, const char *key, struct arena *mem);
-int bus_rule_buckets(struct bus_link *b); /* prepares all three */
+int bus_rule_buckets(struct bus_link *b); /* Creates the three buckets of rules. */
 
-/* The queue of commands, and the service that does them. */
+/* Creates the queue of commands, and the service that executes them. */
 int bus_rule_do_prepare(struct bus_link *b);
 
-/* ---- what the service does ---- */
+/* ---- the rule service ---- */
 
-struct rule_book { /* the functions that services declare; a zeroed one is valid */
+struct rule_book { /* The functions that services declare. A zeroed struct is valid. */
     struct function_book functions;
     struct buf text;
     kith_time due_us; /* when the file is read again */
 };
 void rule_book_deinit(struct rule_book *b);
 
-/* The connection by which messages and answers come. Nothing waits for it. */
+/* The connection that receives messages and RPC responses. It is never used for blocking requests. */
 struct rule_line {
     struct bus_link link;
     struct rule_book book;
     uint64_t tokens;
-    kith_time
-        read_us; /* all that came before has been read: only until then can something be overdue */
+    /* All input up to this time has been read. Timeouts are measured against it. */
+    kith_time read_us;
 };
 
-/* A result on its way. */
+/* An output message that has not been published yet. */
 struct rule_waits {
-    struct rule_job *job; /* that counts it as a result; NULL for a command or a late message */
+    /* The rule that counts it as a result; NULL for a command or a late message. */
+    struct rule_job *job;
     int64_t kept_ms;
-    bool circles; /* it has gone through too many rules */
+    bool circles; /* It has passed through too many rules. */
     struct bytes call;
-    struct bytes failure; /* why the call has no answer */
+    struct bytes failure; /* Why the call failed. */
     struct bus_letter letter;
 };
 struct rule_waits rule_waits_copy(const struct rule_waits *w, struct arena *mem);
 
-/* Results of one rule that wait for a call, or behind one that does. A zeroed one is valid and empty. */
+/* One rule's outputs that wait for their call, or for an earlier output's call. A zeroed struct is valid and empty. */
 struct rule_calls {
     struct arena mem;
     struct rule_call *items;
     size_t first, n, room;
-    uint64_t results;      /* of those that wait, the ones that count as such */
-    kith_time answered_us; /* the last time that any was */
+    uint64_t results;      /* Waiting outputs that count as results. */
+    kith_time answered_us; /* Time of the last response to any call. */
 };
 
-/* Results on their way, of all rules. */
+/* The batch of outputs to publish, shared by all rules. */
 struct rule_out {
     struct bus_link *b;
-    json_t *seen;     /* ids that came after a rule was kept last */
-    struct arena mem; /* of those that wait */
+    json_t *seen;     /* Ids of results published after a rule's last checkpoint. */
+    struct arena mem; /* Holds the data of `pending`. */
     struct rule_waits waits[BUS_TOGETHER];
     size_t n;
-    struct rule_known { /* whether a stream takes it, for some seconds */
+    struct rule_known { /* Caches whether a stream stores a subject. */
         char subject[128];
         bool kept;
         kith_time until_us;
     } known[64];
     size_t known_at;
-    bool failed; /* something could not be delivered at all: nothing may be kept as done */
+    bool failed; /* An output could not be delivered, so no checkpoint may be written. */
 };
-bool rule_seen(struct rule_out *out, const struct rule_waits *w); /* a stream has it from then */
-void rule_out_take(void *job, const struct rule_result *r);       /* for rule_run_new() */
+/* Whether an earlier process already published it. */
+bool rule_seen(struct rule_out *out, const struct rule_waits *w);
+void rule_out_take(void *job, const struct rule_result *r); /* The callback for rule_run_new(). */
 void rule_out_add(struct rule_out *out, const struct rule_waits *w);
-/* Until all are where they belong. */
+/* Publishes the batch, and waits until it is stored. Sets `failed` on error. */
 void rule_out_flush(struct rule_out *out);
 
 void rule_calls_deinit(struct rule_calls *c);
 void rule_calls_add(struct rule_calls *c, const struct rule_waits *w);
-bool rule_calls_wait(const struct rule_calls *c); /* some do */
-/* False: the token is not of one of these. */
+bool rule_calls_wait(const struct rule_calls *c);
+/* These two return false if the token belongs to none of these calls. */
 bool rule_calls_answer(struct rule_calls *c, uint64_t token, const struct nats_frame *f);
-bool rule_calls_sign(struct rule_calls *c, uint64_t token,
-                     const struct nats_frame *f); /* likewise */
-/* Hands those that are over to `out`, and makes the next calls. Returns when to come again. */
+bool rule_calls_sign(struct rule_calls *c, uint64_t token, const struct nats_frame *f);
+/* Passes finished outputs to `out` in order, and sends the calls that are due. Returns the next deadline. */
 kith_time rule_calls_go_on(struct rule_calls *c, struct rule_out *out, struct rule_line *line);
 
-/* A message of a stream; zeroed: before all. Numbers alone would not do, since a stream may be made anew, nor would
- * times, since the clocks of servers differ. */
+/* A position in a stream; zero is before all messages. It needs both fields: a recreated stream reuses sequence
+ * numbers, and the servers' clocks differ. */
 struct rule_place {
     uint64_t seq;
     int64_t at_ms;
 };
-bool rule_place_covers(struct rule_place place,
-                       const struct nats_delivery *d); /* it, or an earlier one */
+/* Whether `d` is at or before the position. */
+bool rule_place_covers(struct rule_place place, const struct nats_delivery *d);
 
 struct rule_source {
     const char *subject;
-    int64_t from_ms;         /* where it begins while it has no place; 0: with all that there is */
-    struct rule_place place; /* the last that was taken */
-    struct rule_place acted; /* up to this one results have gone out before */
-    int64_t
-        known_ms; /* until when it is known what came: only then is it silent, and not the way to it */
+    int64_t from_ms; /* The start time if there is no position yet; 0 for the oldest message. */
+    struct rule_place place; /* The last message processed. */
+    struct rule_place acted; /* Results up to this message were already published. */
+    /* When the server last responded. Only until then is the source known to be idle rather than unreachable. */
+    int64_t known_ms;
     struct bus_tap tap;
     bool is_open;
-    uint64_t token; /* of the request for more; 0: there is none */
+    uint64_t token; /* Of the pending pull request, or 0. */
     size_t asked;
-    kith_time due_us; /* when that is overdue, or when the tap is opened */
+    kith_time due_us; /* When the pull times out, or when to open the tap. */
 };
-/* Sees to it that a request is out, and opens the tap by `b` where it has to. Returns when to come again. */
+/* Keeps a pull request pending, and opens the tap through `b` if needed. Returns the next deadline. */
 kith_time rule_source_ask(struct rule_source *s, struct rule_line *line, struct bus_link *b,
                           size_t batch, int64_t waits_ms);
 bool rule_source_gave(struct rule_source *s, const struct nats_frame *f, struct nats_delivery *ret);
-/* False: this is not the answer to its request. */
+/* Handles the status that ends a pull. Returns false if the token is not this source's. */
 bool rule_source_ends(struct rule_source *s, uint64_t token, const struct nats_frame *f);
 
-/* A rule that runs there. */
+/* A running rule. */
 struct rule_job {
     struct rule_job *next;
     char name[64];
-    uint64_t revision; /* of its file */
+    uint64_t revision; /* Sequence number of its file in BUS_RULES. */
     struct arena mem;
     const struct rule_spec *spec;
-    int64_t file_ms, since_ms; /* when it was put, and from when on it is to run; 0: from then */
+    int64_t file_ms, since_ms; /* When the file was stored, and its BUS_RULE_SINCE or 0. */
     struct rule rule;
     struct rule_run *run;
     struct rule_out *out;
     struct rule_calls calls;
-    bool repeats;    /* the message that it is given has had its results */
-    int64_t kept_ms; /* when it was kept last, if that was long before this process began; else 0 */
-    uint64_t hops;   /* the most that its messages had */
-    uint32_t sources_n; /* 0: it does not run yet */
-    kith_time again_us; /* when that is tried again */
+    bool repeats; /* The current message's results were already published. */
+    /* Time of the loaded checkpoint, if streams may have forgotten the result ids since; otherwise 0. */
+    int64_t kept_ms;
+    uint64_t hops;      /* Highest hop count of its input. */
+    uint32_t sources_n; /* 0 if the rule is not running yet. */
+    kith_time again_us; /* When to retry starting it. */
     struct rule_source sources[RULE_SOURCES_MAX];
-    uint64_t state_seq; /* of what is kept: nobody else may have written it since */
-    uint64_t turn;      /* of its parts */
-    uint64_t saves;     /* how often it was kept, by all of its files */
-    bool changed;       /* since then */
-    bool acted;         /* it has had results since then */
-    uint64_t failed;    /* of its results, those that became dead letters */
-    kith_time told_us;  /* when its log last said so */
-    uint64_t shown_results, shown_waiting; /* at the last rule_job_show() */
-    kith_time show_us;                     /* when that is due again; 0: no call is out */
+    uint64_t state_seq; /* Sequence number of the checkpoint, for compare-and-swap. */
+    uint64_t turn;      /* Which of the two sets of checkpoint parts is current. */
+    uint64_t saves;     /* Number of checkpoints, over all revisions. */
+    bool changed;       /* Since the last checkpoint. */
+    bool acted;         /* It has produced output since the last checkpoint. */
+    uint64_t failed;    /* Results that became dead letters. */
+    kith_time told_us;  /* When a dead letter was last logged. */
+    uint64_t shown_results, shown_waiting; /* At the last rule_job_save_metrics(). */
+    kith_time show_us;                     /* When that is next due; 0 if no call is in flight. */
     kith_time saved_us;
-    kith_time saving_us; /* what that took */
+    kith_time saving_us; /* Duration of the last checkpoint. */
 };
-/* What it knew when it was saved: places, and what it remembers, if its file is still the same. */
+/* Loads the checkpoint: the positions, and the state if the rule's file is unchanged. */
 int rule_job_load(struct bus_link *b, struct rule_job *job);
-/* Only when all of its results are where they belong. */
+/* Writes a checkpoint. All of the rule's results must be published first. */
 int rule_job_save(struct bus_link *b, struct rule_job *job);
-/* While calls are out it cannot be saved. Then its figures alone are kept for people, if they have changed: in
- * BUS_RULE_MARKS, as NAME and BUS_RULE_METRICS. That this fails is no reason to make the calls again. */
+/* No checkpoint is possible while calls are in flight. This stores only the rule's metrics for display, if they
+ * changed, in BUS_RULE_MARKS under the rule's name plus BUS_RULE_METRICS. A failure is ignored, so that no calls are
+ * repeated. */
 #define BUS_RULE_METRICS ".figures"
 void rule_job_show(struct bus_link *b, struct rule_job *job);
 

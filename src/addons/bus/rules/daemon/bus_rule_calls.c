@@ -1,7 +1,7 @@
 /*
- * Results of one rule that wait for the answer to its `call`. Nothing here blocks: requests are posted, and answers are
- * handed in as they come, so that other rules go on meanwhile. The results leave in the order in which they were made.
- * When a call is sent again or given up is decided in addons/bus/rpc/async_call.h.
+ * The results of one rule that wait for the response to its `call`. Nothing here blocks: requests are pipelined, and
+ * responses are passed in as they arrive, so that other rules keep running. Results are published in their original
+ * order. addons/bus/rpc/async_call.h decides about retries and timeouts.
  */
 #include "addons/bus/rpc/async_call.h"
 #include "addons/bus/rpc/daemon/bus_caller.h"
@@ -11,17 +11,17 @@
 
 #include <stdlib.h>
 
-#define BOOK_US KITH_SEC /* the daemon writes the file anew when functions change */
+#define BOOK_US KITH_SEC /* Reload interval; the daemon rewrites the file when functions change. */
 
 struct rule_call {
     struct rule_waits result;
     struct call_errand errand;
-    struct call_traits traits; /* as they were when something was last due */
-    uint64_t token; /* the same each time that it is sent, so that any answer counts; 0: none yet */
+    struct call_traits traits; /* Refreshed at each deadline. */
+    uint64_t token; /* Reused for retries, so that any response counts; 0 if not sent yet. */
     bool over;
 };
 
-/* ---- what is known of functions ---- */
+/* ---- known functions ---- */
 
 void rule_book_deinit(struct rule_book *b)
 {
@@ -29,7 +29,7 @@ void rule_book_deinit(struct rule_book *b)
     buf_deinit(&b->text);
 }
 
-/* Without the file no function is known, so none is repeated. */
+/* Without the file no function is known, so no call is retried. */
 static void read_book(struct rule_book *b)
 {
     const char *folder = getenv("KITH_MESSAGES"), *service;
@@ -81,7 +81,7 @@ void rule_calls_add(struct rule_calls *c, const struct rule_waits *w)
     c->results += w->job != NULL;
 }
 
-/* The end of those that may be out at once. */
+/* Returns the end of the window of calls that may be in flight. */
 static size_t last_out(const struct rule_calls *c)
 {
     return c->n - c->first < BUS_TOGETHER ? c->n : c->first + BUS_TOGETHER;
@@ -154,7 +154,7 @@ static void post(struct rule_call *call, struct rule_line *line)
     call_errand_sent(&call->errand, clock_now_us());
 }
 
-/* Sends it or gives it up, if that is due. Returns when to come again. */
+/* Sends or fails the call if that is due. Returns its next deadline. */
 static kith_time look_after(const struct rule_calls *c, struct rule_call *call,
                             struct rule_line *line)
 {
@@ -170,7 +170,7 @@ static kith_time look_after(const struct rule_calls *c, struct rule_call *call,
     if (plan.failure) {
         call->result.failure = bytes_str(plan.failure);
         call->over = true;
-        return 0; /* to hand it on */
+        return 0; /* Due immediately, to publish the outcome. */
     }
     post(call, line);
     return call_errand_plan(&call->errand, call->traits, c->answered_us).at_us;

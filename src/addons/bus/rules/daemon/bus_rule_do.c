@@ -1,10 +1,10 @@
 /*
- * What rules want done in the cluster: messages like ["scale", "shop", "3"] in a queue that only operators and the
- * service BUS_RULE_HELPER can fill, since its subject begins with $. The service BUS_RULE_DO_HELPER does them, by
- * the peer of its host: it opens the peer's socket as root, and then is nobody.
+ * Executes the commands of rules: messages such as ["scale", "shop", "3"], in a queue that only operators and the
+ * service BUS_RULE_HELPER can publish to, because its subject begins with $. The service BUS_RULE_DO_HELPER sends them
+ * to its host's daemon. It opens the daemon's socket as root, and then drops privileges.
  *
- * A change has an id that follows from its message, so that one done twice is done once. An alert is a figure,
- * instance/RULE/rule/requests, of which alert rules say what it means.
+ * The id of a change derives from its message, so a redelivery has no effect. `alert` increments the metric
+ * instance/RULE/rule/requests, which alert rules can evaluate.
  */
 #include "addons/bus/rules/daemon/bus_rule.h"
 #include "core/wire/gen/client.h"
@@ -16,10 +16,10 @@
 
 #define STREAM     BUS_RULE_DO_QUEUE
 #define TRIES      5
-#define WAITS_S    5 /* for the next one, so that figures are told in time */
+#define WAITS_S    5 /* Short enough for metrics to be reported in time. */
 #define FIGURES    32
 #define FIGURE_US  (10 * KITH_SEC)
-#define FIGURE_AGE 30 /* times that one is told of which there was nothing new */
+#define FIGURE_AGE 30 /* Reports without a new alert, after which a metric is dropped. */
 
 #define TEXT(s)                                                                                    \
     {                                                                                              \
@@ -55,7 +55,7 @@ int bus_rule_do_prepare(struct bus_link *b)
 
     json_decref(there);
     if (status == KITH_DONE)
-        status = bus_dead_prepare(b); /* what cannot be done is a dead letter */
+        status = bus_dead_prepare(b); /* A command that keeps failing becomes a dead letter. */
     if (status || bus_has_service(b->conn, BUS_RULE_DO_HELPER))
         return status;
     return bus_run_own(
@@ -73,7 +73,7 @@ int bus_rule_do_prepare(struct bus_link *b)
 struct control_metrics {
     struct {
         char rule[64];
-        uint64_t n; /* since it was told */
+        uint64_t n; /* Alerts since the last report. */
         unsigned quiet;
     } of[FIGURES];
     kith_time told_us;
@@ -95,7 +95,7 @@ static int count_alert(struct control_metrics *f, struct bytes rule)
                            BYTES_ARG(rule));
     snprintf(f->of[free].rule, sizeof(f->of[free].rule), BYTES_FMT, BYTES_ARG(rule));
     f->of[free].n = 1;
-    f->told_us = 0; /* at once */
+    f->told_us = 0; /* Report immediately. */
     return KITH_DONE;
 }
 
@@ -221,7 +221,7 @@ static int answer(struct bus_link *b, const char *reply, const char *word)
     return bus_request(b, m, &f, nats_request);
 }
 
-/* The next one, if there is one in time. What was not done comes again. */
+/* Executes the next command, if one arrives in time. A failed command is redelivered. */
 static int take(struct bus_link *b, struct control_metrics *figures)
 {
     struct nats_message m = {.subject =
@@ -243,8 +243,10 @@ static int take(struct bus_link *b, struct control_metrics *figures)
     if (connection_try(b->conn, WIRE_PING, &(struct ping){0}, ASK_TIMEOUT_MS).result ==
         KITH_CLIENT_OK)
         return KITH_DONE;
-    (void)answer(b, reply, "-NAK"); /* it is the first again: later ones are not to pass it */
-    return kith_failed("the daemon of this host is gone"); /* nobody cannot open its socket again */
+    /* Redeliver it first, so that later commands do not overtake it. */
+    (void)answer(b, reply, "-NAK");
+    /* Without root, the socket cannot be reopened. */
+    return kith_failed("the daemon of this host is gone");
 }
 
 int bus_rule_do(struct connection *conn)

@@ -1,9 +1,9 @@
 /*
- * Results of rules on their way. They go out together, and what a rule remembers is kept only after they are where
- * they belong: so one that is made again after a crash has the same id, and streams keep it once.
+ * Publishes the results of rules in batches. A rule's state is checkpointed only after its results are stored. A result
+ * that is computed again after a crash therefore has the same id, and streams deduplicate it.
  *
- * A subject that no stream keeps is for who listens now. What is refused for OUT_S, such as by a full queue, or
- * whose call has failed, is a dead letter.
+ * A subject that no stream stores reaches only current subscribers. A result becomes a dead letter if its call fails,
+ * or if it cannot be stored within STORE_TIMEOUT_S, for example in a full queue.
  */
 #include "addons/bus/rules/daemon/bus_rule.h"
 
@@ -15,9 +15,10 @@
 #define KNOWN_US (10 * KITH_SEC)
 #define OUT_S    10
 #define HOPS_MAX 16
-#define QUIET_US (10 * KITH_SEC) /* between two lines of the log about a rule's dead letters */
+/* Minimum interval between log lines about one rule's dead letters. */
+#define QUIET_US (10 * KITH_SEC)
 
-/* ---- where to ---- */
+/* ---- destinations ---- */
 
 static bool is_kept(struct rule_out *out, struct bytes subject)
 {
@@ -62,9 +63,9 @@ static int bury(struct rule_out *out, const struct rule_waits *w, struct bytes s
     return bus_store(out->b, &l, 1);
 }
 
-/* ---- all ---- */
+/* ---- publishing ---- */
 
-/* One after the other, since one of them was refused. */
+/* Retries a failed batch one message at a time. */
 static int store_each(struct rule_out *out, const struct rule_waits *const *all, size_t n)
 {
     int status = KITH_DONE;
@@ -78,7 +79,7 @@ static int store_each(struct rule_out *out, const struct rule_waits *const *all,
     return status;
 }
 
-/* For who listens now. */
+/* Publishes without acknowledgement, to current subscribers. */
 static int say(struct rule_out *out, const struct bus_letter *l)
 {
     if (!out->b->nats)
@@ -145,7 +146,7 @@ void rule_out_add(struct rule_out *out, const struct rule_waits *w)
     out->waits[out->n++] = rule_waits_copy(w, &out->mem);
 }
 
-/* ---- what a rule gives ---- */
+/* ---- results of rules ---- */
 
 static void add(struct rule_job *job, const struct rule_waits *w)
 {
@@ -156,7 +157,7 @@ static void add(struct rule_job *job, const struct rule_waits *w)
         rule_out_add(job->out, w);
 }
 
-/* A command is a message for who may give such. */
+/* A command becomes a message for the privileged service BUS_RULE_DO_HELPER. */
 static void add_command(struct rule_job *job, const struct rule_result *r, const char *id)
 {
     char subject[sizeof(BUS_RULE_DO ".") + sizeof(job->name)];

@@ -6,8 +6,8 @@
 #include <string.h>
 
 #define BATCH     256
-#define BATCH_MS  45000          /* a server falls silent, and the others elect new leaders */
-#define SILENT_US (5 * KITH_SEC) /* after which another server is asked */
+#define BATCH_MS  45000          /* Allows for a server failure and the election of new leaders. */
+#define SILENT_US (5 * KITH_SEC) /* Then another server is tried. */
 #define NO_MORE   404
 #define TOO_FEW   408
 
@@ -15,7 +15,7 @@
 struct past {
     struct bus_tap tap;
     const char *subject;
-    struct bus_from from; /* of what has not been read yet */
+    struct bus_from from; /* The next message to read. */
     struct arena mem;
     struct rule_message ahead[BATCH];
     size_t at, n;
@@ -35,7 +35,7 @@ static void take_result(void *arg, const struct rule_result *r)
         t->status = t->replay->take_result(t->replay->user, r);
 }
 
-/* Adds to those that were read ahead. False: the connection is lost, or the server that had the tap. */
+/* Appends to the read-ahead buffer. Returns false if the connection or the tap's server is lost. */
 static bool read_some(struct bus_link *b, struct past *p, uint32_t source, size_t wanted,
                       uint64_t token)
 {
@@ -47,7 +47,8 @@ static bool read_some(struct bus_link *b, struct past *p, uint32_t source, size_
     while (p->n < wanted) {
         if (nats_next(b->nats, &f, kith_time_min(b->until_us, clock_now_us() + SILENT_US)))
             return false;
-        if (nats_token(b->nats, &f, &ends) && ends == token) /* some may have gone meanwhile */
+        /* Some messages may have been deleted meanwhile. */
+        if (nats_token(b->nats, &f, &ends) && ends == token)
             return nats_frame_status(&f) == NO_MORE || nats_frame_status(&f) == TOO_FEW;
         if (!bus_tap_gave(&p->tap, &f, &d))
             continue;
@@ -59,7 +60,8 @@ static bool read_some(struct bus_link *b, struct past *p, uint32_t source, size_
     return true;
 }
 
-/* At another server, behind the last message that came. What was published since the trial began stays out of it. */
+/* Reopens the tap at another server, after the last received message. Messages published since the replay began stay
+ * excluded. */
 static int open_again(struct bus_link *b, struct past *p)
 {
     struct bus_tap former = p->tap;
@@ -74,7 +76,7 @@ static int open_again(struct bus_link *b, struct past *p)
     return status;
 }
 
-/* The next ones, once all are used. KITH_DONE, also when there are no more. */
+/* Refills the buffer once it is empty. Also returns KITH_DONE at the end of the stream. */
 static int read_ahead(struct bus_link *b, struct past *p, uint32_t source, uint64_t *token)
 {
     size_t wanted = p->tap.left < BATCH ? p->tap.left : BATCH;
@@ -92,10 +94,10 @@ static int read_ahead(struct bus_link *b, struct past *p, uint32_t source, uint6
     return KITH_DONE;
 }
 
-/* All messages of all sources, in the order in which they were stored. */
+/* Feeds the messages of all sources to the rule, merged by the time at which they were stored. */
 static int run_past(struct trial *t, struct rule_run *run, struct past *pasts, uint32_t n)
 {
-    uint64_t token = (uint64_t)1 << 40; /* beyond those of requests */
+    uint64_t token = (uint64_t)1 << 40; /* Above the tokens of ordinary requests. */
 
     for (;;) {
         struct past *first = NULL;
@@ -127,8 +129,8 @@ int bus_rule_replay(struct bus_link *b, const struct bus_rule_replay *replay,
     struct trial t = {.b = b, .replay = replay};
     struct rule_error error;
     char stream[80];
-    int status = rule_prepare(rule, &spec->text, mem, &error) ? KITH_FAILED
-                                                              : KITH_DONE; /* it was tried before */
+    /* The rule was validated before. */
+    int status = rule_prepare(rule, &spec->text, mem, &error) ? KITH_FAILED : KITH_DONE;
     struct rule_run *run = rule_run_new(rule, spec->from_n, from_ms, take_result, &t);
 
     for (uint32_t i = 0; status == KITH_DONE && i < spec->from_n; i++) {

@@ -1,6 +1,6 @@
 /*
- * Results that are there already. Streams know twins for two minutes; whoever takes over later than that looks for
- * himself: at what came to a stream in the time after the rule was kept last, which is when the one before ended.
+ * Detects results that were already published. Streams deduplicate by id for only two minutes. A process that takes
+ * over later reads the ids itself, from the period after the rule's last checkpoint, in which its predecessor stopped.
  */
 #include "addons/bus/rules/daemon/bus_rule.h"
 
@@ -8,14 +8,14 @@
 #include <string.h>
 
 #define BATCH   256
-#define LONG_MS 60000 /* without being kept */
+#define LONG_MS 60000 /* Length of that period. */
 
 struct reading {
     json_t *ids;
     int64_t until_ms;
 };
 
-/* False: what comes now is later than all that is looked for. */
+/* Records the message's id. Returns false once past the period. */
 static bool note(struct reading *r, const struct nats_frame *f, const struct nats_delivery *d)
 {
     struct bytes id = nats_frame_header(nats_frame_lines(f->headers), "Nats-Msg-Id");
@@ -25,7 +25,7 @@ static bool note(struct reading *r, const struct nats_frame *f, const struct nat
     return d->at_ms < r->until_ms;
 }
 
-/* One batch; *more: there may be others. */
+/* Reads one batch. Clears *more if no further batch is needed. */
 static int read_batch(struct bus_link *b, struct bus_tap *tap, struct reading *r, uint64_t token,
                       bool *more)
 {
@@ -42,7 +42,7 @@ static int read_batch(struct bus_link *b, struct bus_tap *tap, struct reading *r
         if (failed)
             return bus_failed(b, failed);
         if (nats_token(b->nats, &f, &ends) && ends == token) {
-            *more = false; /* some have gone meanwhile */
+            *more = false; /* Some messages were deleted meanwhile. */
             return KITH_DONE;
         }
         if (!bus_tap_gave(tap, &f, &d))
@@ -58,7 +58,7 @@ static int read_stream(struct bus_link *b, const char *stream, json_t *ids, int6
 {
     struct reading r = {ids, from_ms + LONG_MS};
     struct bus_tap tap;
-    uint64_t token = UINT64_C(1) << 41; /* beyond those of requests */
+    uint64_t token = UINT64_C(1) << 41; /* Above the tokens of ordinary requests. */
     bool more = true;
     int status = bus_tap_open(b, &tap, stream, ">", (struct bus_from){.at_ms = from_ms});
 

@@ -1,12 +1,11 @@
 /*
- * Runs the rules: what the service BUS_RULE_HELPER does. Their files are a bucket that is watched, so that they
- * change while it runs. Messages come by one connection, in the order of each stream; results go out by another,
- * which waits for disks.
+ * The service BUS_RULE_HELPER, which runs the rules. It watches the bucket of rule files, so rules can change while it
+ * runs. Messages arrive on one connection, in stream order. Results leave on another, which blocks on disk writes.
  *
- * A rule that waits for a call asks for no more messages until it has the answers; the others go on.
+ * A rule with pending calls pulls no more messages until they are finished; other rules continue.
  *
- * When its own server is lost it begins anew at the next one, as it does on another host, from what was kept: some
- * messages are looked at once more, and give the same results by the same ids.
+ * When its server is lost, the service restarts at the next server from the last checkpoints, as it would on another
+ * host. Some messages are then processed again, and give the same results with the same ids.
  */
 #include "addons/bus/rpc/daemon/bus_caller.h"
 #include "addons/bus/rules/daemon/bus_rule.h"
@@ -17,13 +16,13 @@
 #include <string.h>
 
 #define BATCH          256
-#define WAITS_MS       3000 /* a consumer that is lost is noticed when this is over */
+#define WAITS_MS       3000 /* A lost consumer is detected when its pull expires. */
 #define WAITS_LEAST_MS 500
-#define BUSY_US                                                                                    \
-    (20 * KITH_SEC) /* the longest that something lies unread while there is always more */
-#define AGAIN_US   (10 * KITH_SEC) /* for a rule whose state cannot be read */
+/* Under continuous load, input is assumed to stay unread for at most this long. */
+#define BUSY_US    (20 * KITH_SEC)
+#define AGAIN_US   (10 * KITH_SEC) /* For a rule whose state cannot be loaded. */
 #define SAVE_US    KITH_SEC
-#define SAVE_SHARE 20 /* of the time at most one part is spent on keeping what rules remember */
+#define SAVE_SHARE 20 /* A rule spends at most 1/20 of the time on checkpoints. */
 
 struct serving {
     struct rule_line in;
@@ -35,7 +34,7 @@ struct serving {
 
 static volatile sig_atomic_t ends;
 
-/* ---- rules that come and go ---- */
+/* ---- starting and stopping rules ---- */
 
 static void end_job(struct serving *s, const char *name)
 {
@@ -47,7 +46,7 @@ static void end_job(struct serving *s, const char *name)
     if (!job)
         return;
     *at = job->next;
-    rule_out_flush(&s->out); /* results name their rule */
+    rule_out_flush(&s->out); /* Pending results point to the job. */
     rule_run_free(job->run);
     rule_calls_deinit(&job->calls);
     arena_deinit(&job->mem);
@@ -56,7 +55,7 @@ static void end_job(struct serving *s, const char *name)
 
 static void open_job(struct serving *s, struct rule_job *job)
 {
-    /* A state is made of all messages. */
+    /* By default, a keyed state is built from all messages. */
     int64_t from_ms = job->since_ms || job->rule.mode == RULE_STATE ? job->since_ms : job->file_ms;
 
     rule_run_free(job->run);
@@ -121,7 +120,8 @@ static void take_file(struct serving *s, const struct nats_frame *f, const struc
 
 /* ---- messages ---- */
 
-/* Time may go on once a source is known to be silent, which the end of a request says. */
+/* Event time advances only once a source is known to be idle, which an expired pull shows. So pulls should expire
+ * within idle_ms. */
 static int64_t waits_ms_of(const struct rule_job *job)
 {
     int64_t half = job->rule.text.idle_ms / 2;
@@ -131,7 +131,7 @@ static int64_t waits_ms_of(const struct rule_job *job)
     return half < WAITS_LEAST_MS ? WAITS_LEAST_MS : half;
 }
 
-/* Until when it is known of all sources what came. */
+/* Returns the time up to which all sources are known to be read. */
 static int64_t known_ms_of(const struct rule_job *job)
 {
     int64_t ret = INT64_MAX;
@@ -141,7 +141,7 @@ static int64_t known_ms_of(const struct rule_job *job)
     return ret;
 }
 
-/* A result of single messages has gone as far as its own; others as far as the furthest that there was. */
+/* A stateless result inherits its message's hop count. Other results get the highest count seen. */
 static void count_hops(struct rule_job *job, struct bytes headers)
 {
     uint64_t hops = 0;
@@ -152,7 +152,7 @@ static void count_hops(struct rule_job *job, struct bytes headers)
         job->hops = hops;
 }
 
-/* Before a planned end it only waits for the calls that it has. */
+/* During a shutdown, a rule with calls only finishes those that are pending. */
 static bool winds_up(const struct rule_job *job)
 {
     return ends && job->rule.text.call.len;
@@ -212,7 +212,7 @@ static void take(struct serving *s, const struct nats_frame *f)
         job = job->next;
 }
 
-/* ---- what else is due ---- */
+/* ---- periodic work ---- */
 
 static kith_time save_due_us(const struct rule_job *job)
 {
@@ -233,7 +233,7 @@ static void tick(struct rule_job *job)
     }
 }
 
-/* One that calls takes no more at once than it can have out, so that little is unsaved while it waits. */
+/* A rule with calls pulls only as many messages as it can have in flight, so that little is unsaved while it waits. */
 static kith_time ask_sources(struct serving *s, struct rule_job *job)
 {
     size_t batch = job->rule.text.call.len ? BUS_TOGETHER : BATCH;
@@ -245,7 +245,7 @@ static kith_time ask_sources(struct serving *s, struct rule_job *job)
     return next_us;
 }
 
-/* Once a second; calls that are answered sooner cost nothing for it. */
+/* Saves the metrics once a second while calls are pending. Faster calls cause no write. */
 static void show(struct serving *s, struct rule_job *job)
 {
     bool due = job->show_us && clock_now_us() >= job->show_us;
@@ -256,7 +256,7 @@ static void show(struct serving *s, struct rule_job *job)
         rule_job_show(&s->out_link, job);
 }
 
-/* *next_us is lowered to when to come again. */
+/* Lowers *next_us to the job's next deadline. */
 static int look_after(struct serving *s, struct rule_job *job, kith_time *next_us)
 {
     if (!job->sources_n && clock_now_us() >= job->again_us)
@@ -279,7 +279,7 @@ static int look_after(struct serving *s, struct rule_job *job, kith_time *next_u
     return KITH_DONE;
 }
 
-/* *ret_us: when to come again. */
+/* Sets *ret_us to the next deadline. */
 static int look_after_all(struct serving *s, kith_time *ret_us)
 {
     int status = KITH_DONE;
@@ -306,7 +306,7 @@ static bool any_waits(const struct serving *s)
     return false;
 }
 
-/* Nothing is looked at twice after a planned end, however long it lasts. */
+/* Checkpoints all rules, so that no message is processed twice after a planned stop of any length. */
 static int save_all(struct serving *s)
 {
     rule_out_flush(&s->out);
@@ -334,7 +334,7 @@ static int serve(struct serving *s)
             r = nats_watch(in);
         if (r == NATS_LOST) {
             bus_failed(&s->in.link, r);
-            save_all(s); /* by another server: so nothing is done twice for this */
+            save_all(s); /* Through another server, so that no work is repeated. */
             return KITH_FAILED;
         }
         if (r == 0)
@@ -368,7 +368,7 @@ static int open_and_serve(struct connection *conn, unsigned turn)
         status = bus_open_roaming(&s.in.link, conn, s.out_link.turn);
     if (status == KITH_DONE)
         status = serve(&s);
-    s.out.n = 0; /* what has not gone out is made again */
+    s.out.n = 0; /* Unpublished results are computed again. */
     while (s.jobs)
         end_job(&s, s.jobs->name);
     rule_book_deinit(&s.in.book);

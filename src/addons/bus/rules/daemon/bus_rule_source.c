@@ -1,18 +1,18 @@
 /*
- * Where a rule's messages come from. The consumer that hands them out lives on one server and is not trusted: when it
- * falls silent or is gone another one is made, and what it hands out a second time is passed over.
+ * Reads a rule's input. The consumer exists on only one server and may be lost: when it times out or disappears, a new
+ * one is created, and messages that it delivers again are skipped.
  */
 #include "addons/bus/rules/daemon/bus_rule.h"
 
-#define LATE_US  (2 * KITH_SEC)  /* after a request should have ended */
-#define AGAIN_US (10 * KITH_SEC) /* for a stream that is not there */
+#define LATE_US  (2 * KITH_SEC)  /* Grace period after a pull should have expired. */
+#define AGAIN_US (10 * KITH_SEC) /* For a missing stream. */
 
 bool rule_place_covers(struct rule_place place, const struct nats_delivery *d)
 {
     return d->seq <= place.seq && d->at_ms <= place.at_ms;
 }
 
-/* A stream that ends before the place was made anew, or this copy of it is behind: then it goes on by the time. */
+/* A stream that ends before the position was recreated, or this replica lags. Reading then resumes by time. */
 static struct bus_from start_of(struct rule_place place, uint64_t last, int64_t from_ms)
 {
     if (!place.seq)
@@ -55,12 +55,13 @@ kith_time rule_source_ask(struct rule_source *s, struct rule_line *line, struct 
         s->asked = batch;
         s->due_us = clock_now_us() + waits_ms * KITH_MS + LATE_US;
         bus_tap_ask(&s->tap, line->link.nats, batch, waits_ms, s->token);
-        nats_flush(line->link.nats, /* until_us= */ 0); /* its time runs from now */
+        /* Send now, because the timeout has started. */
+        nats_flush(line->link.nats, /* until_us= */ 0);
     }
     return s->due_us;
 }
 
-/* A request for more is over once as many came, without a word. */
+/* A pull ends without a status once all requested messages have arrived. */
 bool rule_source_gave(struct rule_source *s, const struct nats_frame *f, struct nats_delivery *ret)
 {
     if (!s->is_open || !bus_tap_gave(&s->tap, f, ret))
@@ -78,12 +79,11 @@ bool rule_source_ends(struct rule_source *s, uint64_t token, const struct nats_f
     if (s->token != token)
         return false;
     s->token = 0;
-    if (status == 404 || status == 408) { /* there are no more for now */
+    if (status == 404 || status == 408) { /* No more messages for now. */
         s->known_ms = clock_wall_us() / KITH_MS;
     } else {
         close_tap(s);
-        s->due_us =
-            clock_now_us() + KITH_SEC; /* whatever refuses it is not asked in a tight loop */
+        s->due_us = clock_now_us() + KITH_SEC; /* Avoid retrying in a tight loop. */
     }
     return true;
 }

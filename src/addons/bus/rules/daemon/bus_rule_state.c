@@ -1,20 +1,21 @@
 /*
- * What a running rule knows is kept in the bucket BUS_RULE_STATE: where it is in its streams, and what it
- * remembers. That may be larger than a message: then the rest lies in parts, by turns under NAME.0.PART and
- * NAME.1.PART, and the key NAME, written last, says which of them count.
+ * Checkpoints of running rules, in the bucket BUS_RULE_STATE: the stream positions and the rule's state. A checkpoint
+ * that exceeds one message continues in parts, which alternate between NAME.0.PART and NAME.1.PART. The key NAME is
+ * written last, and selects the valid set.
  *
- * It is written only over what this process wrote or read. Otherwise another one runs the rule, and this one ends.
+ * NAME is written by compare-and-swap. If that fails, another process runs the rule, and this one stops.
  *
- * A server may lose that, or come up with an older copy. So once a rule has had results its places are also written to
- * another stream, BUS_RULE_MARKS. A rule whose mark is newer than its state goes on behind the mark.
+ * A server may lose a checkpoint, or start with an older copy. So after a rule has produced results, its positions are
+ * also written to another stream, BUS_RULE_MARKS. A rule whose mark is newer than its checkpoint resumes after the
+ * mark.
  */
 #include "addons/bus/rules/daemon/bus_rule.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
 
-#define TWINS_MS 60000 /* half of what streams remember */
-#define HEADERS  4096  /* bytes of a message that are left for them */
+#define TWINS_MS 60000 /* Half of the streams' deduplication window. */
+#define HEADERS  4096  /* Bytes of a message reserved for headers. */
 
 static size_t part_size(const struct bus_link *b)
 {
@@ -51,7 +52,7 @@ static int read_parts(struct bus_link *b, const struct rule_job *job, const stru
     return KITH_DONE;
 }
 
-/* Sources are known by their subjects, so that a change of one leaves the others where they are. */
+/* Positions are keyed by subject, so that changing one source does not affect the others. */
 static struct rule_place place_in(const struct bus_stored *m, const char *subject)
 {
     struct bytes text = nats_frame_header(m->headers, "Rule-Places");
@@ -64,14 +65,15 @@ static struct rule_place place_in(const struct bus_stored *m, const char *subjec
     return ret;
 }
 
-/* Of a new file that says from when on what was known counts no more; and a state is made anew by another file. */
+/* Positions of an older revision are ignored if the new file has a start time, or if the rule must rebuild a keyed
+ * state. */
 static bool has_places_for(const struct bus_stored *m, const struct rule_job *job)
 {
     return number_in(m, "Rule-Revision") >= job->revision ||
            (!job->since_ms && job->rule.mode != RULE_STATE);
 }
 
-/* When it was kept, if streams may have forgotten the ids of results since then. */
+/* Returns the checkpoint's time if streams may have forgotten the ids of results since then; otherwise 0. */
 static int64_t kept_long_ago(const struct bus_stored *head)
 {
     struct value text = value_text(head->time), time = expr_time(&text);
@@ -100,12 +102,13 @@ static int read_memory(struct bus_link *b, struct rule_job *job, const struct bu
     return status;
 }
 
-/* `head` and `mark` are zeroed where there is none. */
+/* `head` and `mark` are zeroed if absent. */
 static int go_on_from(struct bus_link *b, struct rule_job *job, const struct bus_stored *head,
                       const struct bus_stored *mark, struct arena *mem)
 {
     bool lost = number_in(mark, "Rule-Saves") > number_in(head, "Rule-Saves");
-    /* A state can be made again of its messages, without results. What windows had counted would close twice. */
+    /* A keyed state can be rebuilt by replaying messages with results suppressed. Old windows are dropped, because
+     * they would close twice. */
     const struct bus_stored *from = lost && job->rule.mode != RULE_STATE ? mark : head;
 
     job->state_seq = head->seq;
@@ -142,7 +145,7 @@ int rule_job_load(struct bus_link *b, struct rule_job *job)
 
 /* ---- saving ---- */
 
-/* What the state and the mark have in common. */
+/* Formats the headers that checkpoints and marks share. */
 static const char *print_places(const struct rule_job *job, struct arena *mem)
 {
     json_t *places = json_object();
@@ -164,7 +167,7 @@ static const char *print_places(const struct rule_job *job, struct arena *mem)
     return ret;
 }
 
-/* The same, and what `kith rule list` shows. */
+/* Adds the counters that `kith rule list` shows. */
 static const char *print_figures(const struct rule_job *job, struct arena *mem)
 {
     struct rule_counts c = rule_run_counts(job->run);
@@ -206,7 +209,8 @@ static int save_parts(struct bus_link *b, const struct rule_job *job, struct byt
     return status;
 }
 
-/* Its number, if this is what the key has: a write whose answer was lost is refused when it is repeated. Else 0. */
+/* Returns the key's sequence number if it holds the write `id`; otherwise 0. Needed because the retry of a write
+ * whose response was lost is refused. */
 static uint64_t seq_of_own(struct bus_link *b, const struct rule_job *job, const char *id,
                            struct arena *mem)
 {

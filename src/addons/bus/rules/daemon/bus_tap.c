@@ -1,13 +1,14 @@
-/* What a stream hands out in its order, and buckets, which are streams too. */
+/* Ephemeral consumers that read a stream in order, and KV buckets, which are streams too. */
 #include "addons/bus/rules/daemon/bus_rule.h"
 #include "formats/view/rfc3339.h"
 
 #include <stdio.h>
 #include <string.h>
 
-#define QUIET_NS INT64_C(300000000000) /* after which a consumer that nobody asks is gone */
+/* The server deletes a consumer that is idle for this long. */
+#define QUIET_NS INT64_C(300000000000)
 
-/* ---- in order ---- */
+/* ---- consumers ---- */
 
 static json_t *policy(struct bus_from from)
 {
@@ -134,12 +135,12 @@ int bus_bucket_get(struct bus_link *b, struct bus_stored *ret, const char *bucke
                *subject = arena_printf(mem, "$KV.%s.%s", bucket, key);
     int r = bus_stored_next(b, ret, stream, 1, subject, mem);
 
-    /* What was removed leaves a word that it is gone. */
+    /* A deleted key leaves a tombstone. */
     return r == 0 && nats_frame_header(ret->headers, "KV-Operation").len ? BUS_NONE : r;
 }
 
-/* One by one, never by STREAM.PURGE with a filter: a server of version 2.9.10 that starts does the purges of its log
- * once more without their filters, and so loses all older messages of the stream, which the other servers keep. */
+/* Deletes one by one, never by STREAM.PURGE with a filter. At startup, nats-server 2.9.10 replays the purges in its
+ * log without their filters, and so loses all older messages of the stream, which the other servers keep. */
 int bus_bucket_erase(struct bus_link *b, const char *bucket, const char *key, struct arena *mem)
 {
     const char *stream = arena_printf(mem, "KV_%s", bucket),
@@ -157,7 +158,7 @@ int bus_bucket_erase(struct bus_link *b, const char *bucket, const char *key, st
                     json_pack("{s:I, s:b}", "seq", (json_int_t)m.seq, "no_erase", 1), &refusal);
 
         json_decref(done);
-        /* It may have been written anew meanwhile, or an answer was lost. */
+        /* Other refusals are harmless: the key was overwritten meanwhile, or a response was lost. */
         if (!done && (!refusal.code || refusal.code == BUS_UNAVAILABLE))
             return kith_failed("%s stays in %s: %s", key, bucket, refusal.text);
     }
