@@ -22,7 +22,8 @@
 #define BUS_RULE_DO        "$KITH.do" /* Commands are published to $KITH.do.RULE. */
 /* Header: the number of rules that a message has passed through. */
 #define BUS_RULE_HOPS "Rule-Hops"
-/* Header: the time from which a rule reads, in ms since 1970. Without it, the rule reads only new messages. */
+/* Header: the time from which a rule reads, in ms since 1970. Without it, a new rule reads only new messages, or all
+ * messages if it has `state`. */
 #define BUS_RULE_SINCE "Rule-Since"
 
 /* An ephemeral pull consumer that reads a stream in order. The server deletes it when it is idle. */
