@@ -15,40 +15,40 @@
 #include <stdio.h>
 #include <string.h>
 
-/* What a host sent before it dropped all may still arrive. */
+/* Rows that a host sent before dropping its data may still arrive for this long. */
 #define UNDER_WAY (5 * KITH_SEC)
 
-/* One version of one row, as its origin first gave it to its disk. */
+/* One version of one row, as its origin first wrote it. */
 struct seen {
     TREE_ENTRY(seen) by_version;
     struct bytes key; /* storage key, owned */
     struct version version;
     struct ulid origin;
     struct bytes record; /* owned */
-    uint64_t token;      /* of the origin's batch, until that is on disk; then 0 */
-    bool undecided;      /* held for a proposer, and no row yet: it may never be one */
-    bool early;          /* stamped by a clock so wrong that everybody refuses it */
-    kith_time
-        dropped_us;    /* its origin was forgotten and began again then: nobody has to hold it; 0 */
-    bool spread;       /* another host has it, or had it */
-    struct seen *next; /* in the origin's list of those that are not on disk yet */
+    uint64_t token;      /* the origin's batch; 0 once that is on disk */
+    bool undecided;      /* only a Paxos proposal so far; it may never become a row */
+    bool early;          /* stamped so far in the future that other hosts reject it */
+    /* When its origin dropped its data, so that it may be lost; otherwise 0. */
+    kith_time dropped_us;
+    bool spread;       /* has reached another host */
+    struct seen *next; /* in the origin's list of writes that are not on disk yet */
 };
 
 /* ---- health ---- */
 
 /* When a host last saw each service healthy. An instance that starts on that host may rely on this for a while. */
 
-/* Between the decision to start and the start lie a claim and a store. While a disk is full or slow the start
- * waits for it, however long; then the time counts from when it began to wait. */
+/* Allows for the claim and the disk write between the decision to start an instance and its start. A full or slow
+ * disk can delay the start indefinitely, so the time is then measured at the beginning of that wait. */
 #define HEALTHY_LATELY (10 * KITH_SEC)
 
 struct healthy {
     struct ulid service;
-    kith_time at_us; /* the last time seen so */
+    kith_time at_us; /* when it was last seen healthy */
     bool still;
 };
 
-struct healthy_log { /* a zeroed one is valid and empty */
+struct healthy_log { /* zero-initialize before use */
     struct healthy *items;
     size_t count;
 };
@@ -64,7 +64,7 @@ static struct healthy *healthy_of(struct healthy_log *w, const struct ulid *serv
     return &w->items[w->count++];
 }
 
-/* What was healthy when this was last called was so until now. */
+/* A service that was healthy at the previous call counts as healthy until now. */
 static void healthy_note(struct healthy_log *w, const struct ulid *node, const struct state *state,
                          const struct members *members, kith_time now_us)
 {
@@ -84,7 +84,7 @@ static void healthy_note(struct healthy_log *w, const struct ulid *node, const s
     arena_deinit(&mem);
 }
 
-/* No longer than HEALTHY_LATELY before. */
+/* Returns whether the service was healthy within HEALTHY_WINDOW before `at_us`. */
 static bool healthy_lately(const struct healthy_log *w, const struct ulid *service, kith_time at_us)
 {
     for (size_t i = 0; i < w->count; i++) {
@@ -116,11 +116,11 @@ static int seen_compare(const struct seen *a, const struct seen *b)
 }
 TREE_DEFINE(seen_tree, seen, by_version, seen_compare)
 
-struct watch { /* of one host */
+struct watch {
     struct ulid node;
     struct healthy_log healthy;
-    struct seen *under_way, **end; /* oldest first */
-    kith_time under_way_us;        /* since when there is always one */
+    struct seen *under_way, **end; /* writes that are not on disk yet, oldest first */
+    kith_time under_way_us;        /* since when that list has been non-empty */
 };
 
 struct check {
@@ -233,7 +233,7 @@ static bool own_table(enum table_id table)
     return table_rule(table) == RULE_OWN;
 }
 
-/* Names are printed for violations alone: there are thousands of writes. */
+/* Records are formatted only for violations, because there are thousands of writes. */
 static void accuse(struct check *c, uint32_t host, kith_time now_us, const char *what,
                    const struct record *r)
 {
@@ -243,9 +243,9 @@ static void accuse(struct check *c, uint32_t host, kith_time now_us, const char 
     buf_deinit(&text);
 }
 
-/* A row written while the disk refused writes is not stored when another one, of this writer or of another, took its
- * place meanwhile. What was made between the two waited for that batch as well, and then speaks of the first: which
- * harms nobody, since the second, on disk, wins over it everywhere. */
+/* Returns whether a newer version of the row is on disk. A row that is superseded while the disk refuses writes is
+ * never stored. Frames built in between still carry it, and are sent once the newer row is stored. That is harmless,
+ * because the newer row wins everywhere. */
 static bool is_outdated(struct check *c, struct seen *key)
 {
     struct seen *s = TREE_FROM(seen_tree, &c->seen, key);
@@ -272,16 +272,16 @@ static void add_seen(struct check *c, uint32_t host, const struct seen *key, str
     }
 }
 
-/* Rows ordered by stamp alone, with a stamp that others refuse as too far ahead: a host with a wrong
- * clock wrote it, and will write it again, with an earlier stamp, when that is repaired. The hosts' clocks
- * differ by less than a second. */
+/* Returns whether an LWW row has a timestamp that other hosts reject as too far ahead. Its writer has a wrong clock,
+ * and rewrites the row with an earlier timestamp once the clock is corrected. Correct clocks differ by less than a
+ * second. */
 static bool is_early(const struct record *r, kith_time now_us)
 {
     return table_rule(r->table) == RULE_STAMP &&
            hlc_wall_us(r->version.minor) - HLC_MAX_AHEAD + KITH_SEC > SITE_WALL_START + now_us;
 }
 
-/* A row that a host has on its disk, though not as a row yet: its origin first. */
+/* Records a row that a host has stored as a Paxos proposal. Its origin stores it first. */
 static void add_held(struct check *c, uint32_t host, kith_time now_us, struct bytes record,
                      uint64_t token)
 {
@@ -295,7 +295,7 @@ static void add_held(struct check *c, uint32_t host, kith_time now_us, struct by
         struct seen *s = TREE_FIND(seen_tree, &c->seen, &key);
         bool own = ulid_equal(&r.origin, &c->hosts[host].node);
         if (s && !own) {
-            s->spread = true; /* whoever finishes it may take it from here */
+            s->spread = true; /* a later proposer may complete it from this copy */
         } else if (!s && own) {
             key.early = is_early(&r, now_us);
             key.undecided = true;
@@ -306,8 +306,8 @@ static void add_held(struct check *c, uint32_t host, kith_time now_us, struct by
     arena_deinit(&mem);
 }
 
-/* Stamped as of earlier, because most clocks say that its stamp is of the future: be it that it was, or that most are
- * wrong for a while. What it was before is nobody's newest one then, as long as it says the same. */
+/* A row is rewritten with an earlier timestamp when most clocks, rightly or not, consider its timestamp to be in the
+ * future. If the content is unchanged, the original no longer counts as the newest version. */
 static void excuse_stamped_anew(struct check *c, struct bytes storage_key, const struct record *r)
 {
     struct seen key = {.key = storage_key, .version = r->based_on, .origin = r->based_on_origin};
@@ -372,7 +372,7 @@ bool check_starts_empty(const struct effects *effects)
     return false;
 }
 
-/* What it wrote until now may have reached others, or is exported and nowhere else. */
+/* The host's earlier writes may have reached other hosts, or may exist only in its export. */
 void check_dropped(struct check *c, uint32_t host, kith_time now_us, bool gone)
 {
     struct seen *s;
@@ -383,7 +383,7 @@ void check_dropped(struct check *c, uint32_t host, kith_time now_us, bool gone)
         }
 }
 
-/* A tombstone of that key is on its origin's disk that wins over the row. */
+/* Returns whether a newer tombstone for the key is on its origin's disk. */
 static bool is_deleted(struct check *c, struct bytes storage_key, const struct record *row)
 {
     struct seen key = {.key = storage_key, .version = row->version};
@@ -404,12 +404,12 @@ static bool is_deleted(struct check *c, struct bytes storage_key, const struct r
 static void check_removed(struct check *c, uint32_t host, kith_time now_us, const struct disk *disk,
                           const struct state *state, struct bytes storage_key)
 {
-    struct bytes held = disk_last(disk, storage_key); /* others may have newer rows under the key */
+    struct bytes held = disk_last(disk, storage_key); /* other hosts may have newer versions */
     struct record r;
     struct wire_error err;
     struct arena mem = {0};
-    /* A tombstone goes when all hold it; if it went too early, what it deleted comes back: check_newest(). A disk that
-     * refused it may be notified of its end only. */
+    /* A tombstone is removed once all hosts have it. If that happens too early, check_newest() finds the resurrected
+     * row. A disk that refused the tombstone may see only its removal. */
     if (held.len > 0 && record_decode(&r, held, &mem, &err) == 0 && r.expires_ms == 0 &&
         !(r.flags & ROW_TOMBSTONE) &&
         !(own_table(r.table) && sim_view_forgotten(state, r.key, r.version.major)) &&
@@ -418,7 +418,7 @@ static void check_removed(struct check *c, uint32_t host, kith_time now_us, cons
     arena_deinit(&mem);
 }
 
-/* A write of this row may have made something healthy, or not so. */
+/* Returns whether this write can change which services are healthy. */
 static bool tells_of_health(const struct store_write *w)
 {
     return w->key.data[0] == TABLE_ID_INSTANCE || w->key.data[0] == TABLE_ID_MEMBER ||
@@ -437,8 +437,8 @@ static void check_start(struct check *c, uint32_t host, kith_time now_us, kith_t
     }
 }
 
-/* What a proposer has on its disk of a decision, and a later one may have to finish: others may then hold it as rows of
- * the first (src/core/control/kv/paxos/acceptor.h). */
+/* Records a stored Paxos proposal. A later proposer may complete it, and other hosts then hold its records as rows
+ * of the first proposer (src/core/control/kv/paxos/acceptor.h). */
 static void check_held(struct check *c, uint32_t host, kith_time now_us,
                        const struct store_write *w, uint64_t token)
 {
@@ -463,7 +463,7 @@ void check_step(struct check *c, uint32_t host, kith_time now_us, const struct e
     if (anew)
         check_dropped(c, host, now_us, /* gone= */ false);
     struct watch *watch = &c->hosts[host];
-    /* Since when what leaves now may have waited for the disk, which may have been full. */
+    /* This step's effects may have been waiting for a full disk since this time. */
     kith_time decided_us = watch->under_way ? watch->under_way_us : now_us;
     settle_stored(watch, disk_durable(disk));
     bool idle = !watch->under_way;

@@ -25,36 +25,37 @@
 
 struct check;
 
-/* off: only what others report (check_violation) is kept, nothing is looked at. */
+/* With `off`, the per-step and final checks are skipped, but check_violation() still records. */
 struct check *check_new(uint32_t hosts, bool off);
 void check_free(struct check *c);
 void check_host(struct check *c, uint32_t host, const struct ulid *node);
-/* A host's daemon starts: what it saw healthy before is forgotten. */
-/* What its host wrote until now may be lost; `gone` with the host: what it had sent may still come. */
+/* Allows the host's writes so far to be lost. With `gone`, the host itself is gone, and rows that it sent may still
+ * arrive at any time. */
 void check_dropped(struct check *c, uint32_t host, kith_time now_us, bool gone);
+/* Call when a host's daemon starts. Clears the record of the services that it saw healthy. */
 void check_boot(struct check *c, uint32_t host);
-/* A host's daemon ended: of what it gave to its disk in this run, batches after `kept` are lost. Nobody
- * was to hear of them, so their versions may be used again. */
+/* Call when a host's daemon has exited. Its batches after token `kept` are lost. They must never have been sent, so
+ * their versions may be reused. */
 void check_crash(struct check *c, uint32_t host, uint64_t kept);
 
-/* One step of a host: its effects before they are executed, what it holds after it. */
+/* Checks one step of a host: its effects before they are executed, and its resulting state. */
 void check_step(struct check *c, uint32_t host, kith_time now_us, const struct effects *effects,
                 const struct state *state, const struct members *members, const struct disk *disk);
 
-/* The host was forgotten, and drops all its rows in this step. */
+/* Returns whether the host drops all its rows in this step, because it was forgotten. */
 bool check_starts_empty(const struct effects *effects);
 
-/* A client was told that its command is done. */
+/* Call when a client has received the acknowledgement of a command. */
 void check_acknowledged(struct check *c, uint32_t host, kith_time now_us,
                         const struct ulid *command, const struct disk *disk);
 
-/* After convergence: what one peer holds, against all that was ever on disk or acknowledged. */
+/* Call after convergence. Compares one peer's state with everything that was ever on disk or acknowledged. */
 void check_final(struct check *c, uint32_t host, kith_time now_us, const struct state *state);
 
 void check_violation(struct check *c, uint32_t host, kith_time now_us, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
-size_t check_violations(const struct check *c,
-                        const char *const **ret); /* the first few, as text */
+/* The first CHECK_VIOLATIONS_MAX messages. */
+size_t check_violations(const struct check *c, const char *const **ret);
 size_t check_acknowledged_count(const struct check *c);
 
 #endif

@@ -11,18 +11,18 @@
 #define CLUSTER_IS_UP (3 * KITH_SEC)
 #define NOBODY        UINT32_MAX
 
-enum action {                     /* a of SIM_CHURN */
+enum action {                     /* field `a` of a SIM_CHURN item */
               ACTION_APPLY,       /* the service and the periodic job */
               ACTION_APPLY_ONCE,  /* another `once` job */
               ACTION_APPLY_STATE, /* the service with state */
-              ACTION_MOVE,        /* that service, or drain a host */
+              ACTION_MOVE,        /* move that service, or drain a host */
               ACTION_UNDRAIN,     /* host b */
               ACTION_REMOVE,      /* the service */
-              ACTION_RETURN,      /* the host starts as soon as its daemon has exited */
-              ACTION_PARTITION,   /* b hosts, from this one on, against the rest */
+              ACTION_RETURN,      /* restart the host once its daemon has exited */
+              ACTION_PARTITION,   /* separate b hosts, starting with this one, from the rest */
               ACTION_FORGET,      /* the host */
-              ACTION_FORGET_REST, /* all other hosts, at this one */
-              ACTION_FORGET_GONE, /* all that were wiped */
+              ACTION_FORGET_REST, /* forget all other hosts, at this host */
+              ACTION_FORGET_GONE, /* forget all wiped hosts */
 };
 
 struct churn {
@@ -33,7 +33,7 @@ struct churn {
     struct ulid_source ulids;
     uint32_t once_n;
     uint32_t leaving;    /* hosts that are yet to return */
-    uint32_t forgetting; /* the host that is yet to learn that it was forgotten; NOBODY */
+    uint32_t forgetting; /* the host that has yet to learn that it was forgotten, or NO_HOST */
     uint64_t forgotten;  /* a bit for each host (modulo 64) that a majority may have forgotten */
     bool moves, healed;
 };
@@ -182,7 +182,7 @@ static void move_state(struct churn *c, kith_time now_us)
     later(c, ACTION_MOVE, 0, 0, now_us + rng_between(c->w->rng, 300 * KITH_MS, 2500 * KITH_MS));
 }
 
-/* Until the host that is asked is up. */
+/* Retries until the host that gets the command is up. */
 static void undrain(struct churn *c, const struct sim_item *item)
 {
     if (site_works(c->w->sites[item->host]))
@@ -308,7 +308,7 @@ bool churn_begin(struct churn *c, const struct plan_fault *f, kith_time now_us)
             later(c, ACTION_FORGET, f->who, 0, now_us + 2500 * KITH_MS);
             later(c, ACTION_FORGET_REST, f->who, 0, now_us + 5 * KITH_SEC);
         }
-        return true; /* counted when it is forgotten */
+        return true; /* counted in forget_host() */
     case FAULT_RECREATE:
         recreate(c, f, now_us);
         break;
@@ -327,7 +327,7 @@ static void forget(struct churn *c, uint32_t host, kith_time now_us)
         c->forgetting = NOBODY;
 }
 
-/* The operator on the small side of a partition takes the other hosts for lost. That is refused only among three
+/* An operator on the minority side of a partition tries to forget all other hosts. That is refused only with three
  * or more voters. */
 static void forget_rest(struct churn *c, uint32_t host, kith_time now_us)
 {
@@ -345,7 +345,7 @@ static void forget_rest(struct churn *c, uint32_t host, kith_time now_us)
     }
 }
 
-/* What starts something new ends with the faults. */
+/* These actions start new activity, so they stop when the faults are healed. */
 static void act_until_healed(struct churn *c, const struct sim_item *item)
 {
     if (item->a == ACTION_APPLY)
@@ -398,7 +398,7 @@ void churn_step(struct churn *c, uint32_t host, const struct effects *effects, k
     churn_clients_step(c->clients, host, effects, now_us);
 }
 
-/* ---- the end ---- */
+/* ---- healing and final checks ---- */
 
 void churn_heal(struct churn *c, kith_time now_us)
 {

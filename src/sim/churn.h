@@ -24,9 +24,9 @@
 struct churn;
 
 struct churn *churn_new(struct site_world *w, struct plan *plan, bool moves);
-void churn_free(struct churn *c); /* may be given NULL */
+void churn_free(struct churn *c); /* accepts NULL */
 
-/* False: the fault is none of those above, and is left to plan_begin(). */
+/* Returns false for any other kind of fault, which is left to plan_begin(). */
 bool churn_begin(struct churn *c, const struct plan_fault *f, kith_time now_us);
 /* SIM_CHURN and SIM_CLIENT. */
 void churn_item(struct churn *c, const struct sim_item *item);
@@ -35,9 +35,9 @@ void churn_reply(struct churn *c, uint64_t route, struct bytes frame, kith_time 
 void churn_step(struct churn *c, uint32_t host, const struct effects *effects, kith_time now_us);
 
 void churn_heal(struct churn *c, kith_time now_us);
-/* False: *why says what is still missing. */
+/* Returns whether the cluster has recovered. If not, appends the reason to *why. */
 bool churn_is_over(const struct churn *c, struct buf *why);
-/* After convergence. */
+/* Runs the final checks. Call after convergence. */
 void churn_final(struct churn *c, kith_time now_us);
 
 #endif

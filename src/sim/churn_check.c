@@ -29,15 +29,15 @@ TREE_DEFINE(proposals, proposal, by_hash, compare_proposals)
 struct run {
     struct run *next;
     struct ulid id;
-    uint32_t hosts; /* a bit for each that has taken it up */
+    uint32_t hosts; /* a bit for each host that has written an instance row for it */
     bool granted, started, reported;
 };
 
 struct host_view {
-    uint64_t set;    /* version of the voter set that it has; 0: none */
-    uint32_t voters; /* in that */
-    bool lost_data;  /* and the set may still list what it was before */
-    uint32_t daemon; /* site_run() that `events` is of */
+    uint64_t set;    /* version of the host's voter set; 0 if it has none */
+    uint32_t voters; /* size of that set */
+    bool lost_data;  /* lost its data, and the set may still list its old entry */
+    uint32_t daemon; /* the site_run() that `events` refers to */
     uint64_t events; /* position in its journal */
 };
 
@@ -46,7 +46,7 @@ struct churn_check {
     struct host_view hosts[CHURN_HOSTS_MAX];
     struct proposals proposals;
     struct run *runs;
-    struct voters_row newest; /* list in mem */
+    struct voters_row newest; /* its list is in `mem` */
     uint64_t newest_version;
     struct arena mem;
 };
@@ -138,7 +138,7 @@ static bool needs_majority(const struct record *r)
             (r->table == TABLE_ID_KEY && bytes_equal_str(r->key, CHURN_DECIDED_KEY)));
 }
 
-/* `voters`: in the smaller one of the sets that the host had before and after this step; 0: it had none. */
+/* `voters` is the smaller size of the host's voter set before and after this step, or 0 if it had none. */
 static void check_decided(struct churn_check *c, uint32_t host, uint32_t voters,
                           const struct record *r, struct bytes record, kith_time now_us)
 {
@@ -156,7 +156,7 @@ static void check_decided(struct churn_check *c, uint32_t host, uint32_t voters,
         check_new_set(c, host, r, now_us);
 }
 
-/* Updates the host's view. Returns the number for check_decided(). */
+/* Updates the host's view. Returns the `voters` argument for check_decided(). */
 static uint32_t follow_set(struct churn_check *c, uint32_t host, struct arena *mem)
 {
     struct host_view *h = &c->hosts[host];
@@ -177,8 +177,7 @@ static uint32_t follow_set(struct churn_check *c, uint32_t host, struct arena *m
 void churn_check_lost_data(struct churn_check *c, uint32_t host)
 {
     c->hosts[host] = (struct host_view){.lost_data = true};
-    for (struct run *run = c->runs; run;
-         run = run->next) /* only that host knew what became of it */
+    for (struct run *run = c->runs; run; run = run->next) /* only that host knew the outcome */
         run->reported = run->reported || (run->hosts >> host & 1);
 }
 
@@ -337,7 +336,7 @@ bool churn_check_runs_are_over(const struct churn_check *c, struct buf *why)
 
 /* ---- a step ---- */
 
-/* The trace of a store effect hides its values. */
+/* Traces a row's value, which the trace of a store effect omits. */
 static void trace_row(const struct churn_check *c, const struct record *r, struct arena *mem)
 {
     const struct wire_struct *type = table_value(r->table);
@@ -377,7 +376,8 @@ static void check_store(struct churn_check *c, uint32_t host, const struct effec
             check_decided(c, host, voters, &r, w->value, now_us);
         note_runs(c, host, &r, mem);
     }
-    for (uint32_t i = 0; i < c->w->sites_n; i++) { /* its old entry is gone: the next one is new */
+    /* Once the old entry is gone, any later entry is new. */
+    for (uint32_t i = 0; i < c->w->sites_n; i++) {
         if (c->hosts[i].lost_data && !is_listed(c, i))
             c->hosts[i].lost_data = false;
     }

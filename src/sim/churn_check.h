@@ -25,9 +25,9 @@ void churn_check_step(struct churn_check *c, uint32_t host, const struct effects
                       kith_time now_us);
 void churn_check_lost_data(struct churn_check *c, uint32_t host);
 
-/* All hosts know the newest voter set, and it consists of them as they are now. */
+/* Returns whether all hosts have the newest voter set, and it lists exactly their current identities. */
 bool churn_check_all_vote(const struct churn_check *c);
-/* False: *why names a run that is not accounted for. */
+/* Returns whether every run is accounted for. If not, *why names one. */
 bool churn_check_runs_are_over(const struct churn_check *c, struct buf *why);
 
 #endif

@@ -9,7 +9,7 @@
 
 #define TIMEOUT      (3 * KITH_SEC)
 #define TTL          (4 * KITH_SEC)
-#define CLOCKS_APART (700 * KITH_MS) /* more than two hosts' wall clocks differ */
+#define CLOCKS_APART (700 * KITH_MS) /* exceeds the skew between any two wall clocks */
 #define PLAIN_KEYS   3u
 
 static const char *const plain_keys[PLAIN_KEYS] = {"plain/0", "plain/1", "plain/2"};
@@ -28,18 +28,19 @@ struct client {
     enum request request; /* in flight */
     uint64_t seq;
     kith_time sent_us;
-    uint64_t number;  /* that it counts to, or of its plain write */
-    uint64_t highest; /* count that was acknowledged when it sent its own */
-    uint32_t key;     /* of its plain write */
+    uint64_t number;  /* the counter value being written, or the number of the plain write */
+    uint64_t highest; /* the highest acknowledged count when the request was sent */
+    uint32_t key;     /* index of the plain write's key */
 
     struct ulid session;  /* zero: none */
-    bool watched;         /* it ends with its host, and has a LockDelay of one TTL */
-    kith_time renewed_us; /* when the last successful renewal, or the opening, was sent */
+    bool watched;         /* the session ends when its host fails, and has a LockDelay of one TTL */
+    kith_time renewed_us; /* when the last successful open or renew request was sent */
     bool holds;           /* it got the lock, and has not tried to release it */
-    kith_time lost_us;    /* another client got the lock then; 0: none did */
+    kith_time lost_us;    /* when another client got the lock; 0 if none did */
 
-    uint64_t acknowledged[PLAIN_KEYS]; /* the last plain write of each key at its host */
-    bool succeeded;                    /* since healing */
+    /* Per key: the last plain write that its host acknowledged. */
+    uint64_t acknowledged[PLAIN_KEYS];
+    bool succeeded; /* has incremented the counter since healing */
 };
 
 struct churn_clients {
@@ -47,10 +48,10 @@ struct churn_clients {
     struct client clients[CHURN_HOSTS_MAX];
     struct ulid id;
     uint64_t seq;
-    uint64_t highest;  /* acknowledged count */
+    uint64_t highest;  /* highest acknowledged count */
     uint64_t *counted; /* all acknowledged counts */
     size_t counted_n;
-    uint64_t writes;                  /* plain ones are numbered */
+    uint64_t writes;                  /* number of the last plain write */
     uint64_t deleted[PLAIN_KEYS];     /* the last delete that was sent */
     kith_time written_us[PLAIN_KEYS]; /* when the last write or delete was sent */
     bool healed;
@@ -125,7 +126,7 @@ static void change(struct churn_clients *all, uint32_t host, enum request reques
                           now_us);
 }
 
-/* Numbers are kept in a key's flags. 0: the host lacks the key. */
+/* Returns the number stored in the key's flags, or 0 if the host lacks the key. */
 static uint64_t read_key(const struct churn_clients *all, uint32_t host, const char *key,
                          uint64_t *ret_index)
 {
@@ -184,7 +185,7 @@ static void open_session(struct churn_clients *all, uint32_t host, kith_time now
     churn_clients_command(all, host, WIRE_OPEN_SESSION, &request, now_us);
 }
 
-/* Mostly at its own host. */
+/* Usually renews at the client's own host, and sometimes at another. */
 static void renew(struct churn_clients *all, uint32_t host, kith_time now_us)
 {
     struct client *c = &all->clients[host];
@@ -214,7 +215,8 @@ static void use_lock(struct churn_clients *all, uint32_t host, kith_time now_us)
     }
 }
 
-/* No answer, or an error. After a lock or unlock the state of the session is unknown, so it is left to expire. */
+/* Call after a timeout or an error. After a lock or unlock the state of the session is unknown, so it is left to
+ * expire. */
 static void give_up(struct client *c)
 {
     if (c->request == REQUEST_LOCK || c->request == REQUEST_UNLOCK)
@@ -242,7 +244,7 @@ void churn_clients_act(struct churn_clients *all, uint32_t host, kith_time now_u
         use_lock(all, host, now_us);
 }
 
-/* ---- answers ---- */
+/* ---- responses ---- */
 
 static void check_counted(struct churn_clients *all, uint32_t host, kith_time now_us)
 {
@@ -267,7 +269,7 @@ static kith_time relies_until(const struct client *c)
     return c->renewed_us + (c->watched ? TTL - CLOCKS_APART : TTL - TTL / 50); /* clocks drift */
 }
 
-/* An answer can be late, so the lock of this client may have passed on already. */
+/* The response may be late, so this client may already have lost the lock. */
 static void check_locked(struct churn_clients *all, uint32_t host, kith_time now_us)
 {
     struct client *c = &all->clients[host];
@@ -390,7 +392,7 @@ void churn_clients_lost_data(struct churn_clients *all, uint32_t host)
         c->request = REQUEST_NONE;
 }
 
-/* ---- the end ---- */
+/* ---- healing and final checks ---- */
 
 void churn_clients_heal(struct churn_clients *all)
 {

@@ -1,14 +1,17 @@
 #ifndef KITH_SIM_CHURN_CLIENTS_H
 #define KITH_SIM_CHURN_CLIENTS_H
 /*
- * One client for each host. They outlive its daemon, and check every answer:
+ * One client for each host. Clients outlive their host's daemon, and check every response.
  *
- *     counter   each counts one key up by compare-and-set. No number is acknowledged twice, or after a higher one
- *     lock      no client gets the lock while another may rely on it: until one TTL after that one sent its last
- *               successful renewal. No renewal succeeds that was sent after the lock passed on
- *     plain     they write and delete a few keys, further apart than the clocks differ. After every step, no host shows
- *               a value older than a write or delete that it acknowledged. In the end none shows one older than any
- *               that was acknowledged by a host that kept its data
+ * Counter: each client increments one key by compare-and-set. No number may be acknowledged twice, or after a higher
+ * one.
+ *
+ * Lock: no client may get the lock while another can rely on it, which is until one TTL after the holder sent its last
+ * successful renewal. A renewal that was sent after the lock changed hands must fail.
+ *
+ * Plain writes: clients write and delete a few keys, at intervals above the clock skew. After every step, no host may
+ * show a value older than a write or delete that it acknowledged. At the end, no value may be older than any that was
+ * acknowledged by a host that kept its data.
  */
 #include "sim/site.h"
 
@@ -21,7 +24,7 @@ void churn_clients_free(struct churn_clients *all);
 void churn_clients_act(struct churn_clients *all, uint32_t host, kith_time now_us);
 void churn_clients_reply(struct churn_clients *all, uint64_t route, struct bytes frame,
                          kith_time now_us);
-/* A request whose answer is ignored. It is dropped if the host's daemon does not work. */
+/* Sends a request whose response is ignored. It is dropped if the host's daemon is not working. */
 void churn_clients_command(struct churn_clients *all, uint32_t host, enum wire_kind kind,
                            const void *request, kith_time now_us);
 
@@ -29,7 +32,7 @@ void churn_clients_step(struct churn_clients *all, uint32_t host, const struct e
                         kith_time now_us);
 void churn_clients_lost_data(struct churn_clients *all, uint32_t host);
 
-/* From now on each client counts up once more, and then rests. */
+/* From now on, each client increments the counter once more and then stops. */
 void churn_clients_heal(struct churn_clients *all);
 bool churn_clients_succeeded(const struct churn_clients *all, struct buf *why);
 void churn_clients_final(struct churn_clients *all, kith_time now_us);

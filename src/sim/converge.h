@@ -6,7 +6,7 @@
  */
 #include "sim/site.h"
 
-/* True, or false and *ret_why says what is still wrong (one line). */
+/* If the cluster has not converged, returns false with a one-line reason in *ret_why. */
 bool converge_look(struct site_world *w, struct buf *ret_why);
 
 #endif

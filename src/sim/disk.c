@@ -6,9 +6,9 @@
 #include <assert.h>
 #include <string.h>
 
-/* A key with one value, on any number of disks. */
+/* A key and value, shared by any number of disks. */
 struct stored {
-    struct store_write write; /* first. Its key and value follow this struct */
+    struct store_write write; /* must be first; its key and value follow this struct */
     TREE_ENTRY(stored) by_content;
     uint32_t disks;
 };
@@ -33,7 +33,7 @@ struct disk_pool {
 
 struct entry {
     TREE_ENTRY(entry) by_key;
-    const struct store_write *write; /* of a struct stored */
+    const struct store_write *write; /* points into a struct stored */
 };
 
 static int entry_compare(const struct entry *a, const struct entry *b)
@@ -55,7 +55,7 @@ struct disk {
     struct rng *rng;
     struct sim_queue *queue;
     struct fault_counts *counts;
-    struct entry_tree tree; /* with a base: what differs from it, an empty value for what is gone */
+    struct entry_tree tree; /* an overlay on `base`, if any; an empty value marks a deletion */
     const struct disk_base *base;
     size_t count, locals;
     struct batch *first, **end;

@@ -12,7 +12,7 @@
 
 struct disk;
 
-/* What was on several hosts' disks before the run: replicated records by storage key, in its order. */
+/* Initial content that several disks share: replicated records, sorted by storage key. */
 struct disk_base {
     struct disk_record {
         struct bytes key, value;
@@ -20,7 +20,7 @@ struct disk_base {
     size_t count;
 };
 
-/* Hosts store mostly the same records, so the disks of a pool keep each only once. It must outlive them. */
+/* Hosts store mostly the same records, so the disks of a pool keep each only once. The pool must outlive its disks. */
 struct disk_pool *disk_pool_new(void);
 void disk_pool_free(struct disk_pool *pool);
 
@@ -29,27 +29,27 @@ struct disk *disk_new(uint32_t host, struct disk_pool *pool, struct rng *rng,
 void disk_free(struct disk *d);
 void disk_set_base(struct disk *d, const struct disk_base *base); /* borrowed until disk_free() */
 
-void disk_set(struct disk *d, bool slow, bool full); /* faults */
+void disk_set(struct disk *d, bool slow, bool full);
 
-/* Queues one batch; SIM_DISK comes when it is done. */
+/* Queues one batch, and schedules SIM_DISK for its completion. */
 void disk_store(struct disk *d, const struct effect_store *batch, uint32_t run, kith_time now_us);
-/* SIM_DISK: the oldest batch is done. Returns EVENT_STORED or EVENT_STORE_FAILED (then it and all
- * batches after it are gone) and its token. */
+/* Handles SIM_DISK: completes the oldest batch and sets its token. Returns EVENT_STORED, or EVENT_STORE_FAILED after
+ * dropping all queued batches. Returns EVENT_TIME if none was queued. */
 enum event_kind disk_done(struct disk *d, uint64_t *ret_token);
-uint64_t
-disk_durable(const struct disk *d); /* token of the newest batch that is on disk in this run */
+uint64_t disk_durable(const struct disk *d); /* token of this run's newest durable batch */
 
-/* The daemon dies. With `power_lost` batches under way may be lost: those after a random one.
- * Without, the kernel finishes what it was given. Tokens start again with the next run. Returns the
- * token of the newest batch that is on disk. */
+/* Call when the daemon dies. With `power_lost`, only a random prefix of the queued batches survives. Otherwise all
+ * are written, unless the disk is full. Tokens restart in the next run. Returns the token of the newest durable
+ * batch. */
 uint64_t disk_crash(struct disk *d, bool power_lost);
 
-bool disk_has(const struct disk *d, struct bytes storage_key); /* a record is on disk */
-/* The record that was handed over last, on disk or under way, borrowed until the next batch is done; len 0: none. */
+bool disk_has(const struct disk *d, struct bytes storage_key); /* ignores queued batches */
+/* Returns the key's latest record, durable or queued; empty if there is none. Borrowed until the next batch
+ * completes. */
 struct bytes disk_last(const struct disk *d, struct bytes storage_key);
 
-/* What a daemon reads at its start: lists in `mem`, values borrowed until the next batch is done.
- */
+/* Loads the records that a daemon reads at start. The lists are in `mem`, and the values are borrowed until the next
+ * batch completes. */
 void disk_load(const struct disk *d, struct event_start *ret, struct arena *mem);
 
 #endif

@@ -4,7 +4,7 @@
 #include "sim/sim_view.h"
 #include "sim/site.h"
 
-#define HANGUP 1 /* tells of new values, and ends nothing */
+#define HANGUP 1 /* SIGHUP requests a reload, not a stop */
 
 static uint32_t host_of(const struct site_world *w, const struct ulid *node)
 {
@@ -15,8 +15,8 @@ static uint32_t host_of(const struct site_world *w, const struct ulid *node)
     return i;
 }
 
-/* Whether this one of its slot could stay in its place: healthy, in reach, and no younger, unless it was restarted in
- * its place while its host's answer was under way. */
+/* Returns whether `other` can replace the stopping instance: it is in the same slot, healthy, reachable, and not
+ * younger. It may be younger if it was restarted in place while its host's report was in flight. */
 static bool is_successor(const struct site_world *w, uint32_t host, const struct sim_view_end *end,
                          const struct sim_view_peer *other, kith_time now_us)
 {
@@ -38,12 +38,12 @@ static bool all_live(const struct members *members)
     return true;
 }
 
-/* It ends for a new version. */
+/* Checks an instance that is stopped for a new version. */
 static void check_change(struct site_world *w, uint32_t host, const struct sim_view_end *end,
                          kith_time now_us)
 {
     uint32_t before = end->before < end->count ? end->before : end->count;
-    uint32_t healthy = 1; /* itself */
+    uint32_t healthy = 1; /* includes this instance */
 
     for (size_t i = 0; i < end->others_n; i++)
         healthy += end->others[i].healthy;
@@ -59,7 +59,7 @@ void disturb_check(struct site_world *w, uint32_t host, const struct effect_sign
     const struct peer *peer = site_peer(w->sites[host]);
     struct arena mem = {0};
     struct sim_view_end end;
-    uint32_t healthy = 1; /* itself */
+    uint32_t healthy = 1; /* includes this instance */
     bool replaced = false;
 
     if (signal->signal == HANGUP ||

@@ -17,7 +17,7 @@
 
 #define DISTURB_LATELY (2 * KITH_SEC)
 
-/* A host is about to execute this. */
+/* Call before a host executes a signal effect. */
 void disturb_check(struct site_world *w, uint32_t host, const struct effect_signal *signal,
                    kith_time now_us);
 

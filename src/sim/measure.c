@@ -70,7 +70,7 @@ void measure_free(struct measure *m)
 void measure_host(struct measure *m, uint32_t host, const struct ulid *node)
 {
     struct measured_host *h = &m->hosts[host];
-    if (!ulid_is_zero(&h->node)) /* another one has its place */
+    if (!ulid_is_zero(&h->node)) /* the host is being replaced */
         TREE_REMOVE(host_tree, &m->nodes, h);
     host_deinit(h);
     *h = (struct measured_host){
@@ -78,7 +78,7 @@ void measure_host(struct measure *m, uint32_t host, const struct ulid *node)
     TREE_INSERT(host_tree, &m->nodes, h);
 }
 
-/* ---- who believes what ---- */
+/* ---- membership views ---- */
 
 static uint32_t since(kith_time at_us, kith_time now_us)
 {
@@ -102,7 +102,7 @@ static bool is_right(const struct measure *m, uint32_t observer, uint32_t subjec
     return s->runs ? incarnation >= s->incarnation : incarnation == 0;
 }
 
-/* As it is kept here of one that is held for alive. */
+/* Clamps a live member's incarnation to the non-zero 16-bit value that `views` stores. */
 static uint16_t kept(uint64_t incarnation)
 {
     return (uint16_t)(incarnation < 1 ? 1 : incarnation < UINT16_MAX ? incarnation : UINT16_MAX);
@@ -118,7 +118,7 @@ static bool all_restarted(const struct measure *m)
     return true;
 }
 
-/* Marks that wait for one view have it. */
+/* Completes the pending marks if the cluster has one view. */
 static void settle(struct measure *m, kith_time now_us)
 {
     bool waits = false;
@@ -138,7 +138,7 @@ static void count_wrong(struct measure *m, uint32_t observer, bool before, bool 
     m->wrong += (uint64_t)now - (uint64_t)before;
 }
 
-/* incarnation: 0 for one that is not held for alive. */
+/* `incarnation` is 0 if the observer does not consider the subject alive. */
 static void set_belief(struct measure *m, uint32_t observer, uint32_t subject, uint16_t incarnation)
 {
     bool before = !is_right(m, observer, subject);
@@ -146,7 +146,7 @@ static void set_belief(struct measure *m, uint32_t observer, uint32_t subject, u
     count_wrong(m, observer, before, !is_right(m, observer, subject));
 }
 
-/* It starts, ends, or says with what incarnation it has started: who is right about it now? */
+/* Updates a host's real state and incarnation, and recounts which observers have a wrong view of it. */
 static void set_subject(struct measure *m, struct measured_host *s, bool runs, uint16_t incarnation)
 {
     struct measured_host former = *s;
@@ -189,7 +189,7 @@ void measure_runs(struct measure *m, uint32_t host, bool runs, kith_time now_us)
     h->paused = false;
     h->runs_since_us = now_us;
     set_subject(m, h, runs, /* incarnation= */ 1);
-    for (uint32_t i = 0; runs && i < m->hosts_n; i++) { /* it knows nobody yet */
+    for (uint32_t i = 0; runs && i < m->hosts_n; i++) { /* it knows no members yet */
         *held(m, host, i) = 0;
         h->wrong += m->hosts[i].runs && i != host;
     }
@@ -246,7 +246,7 @@ static struct verdict *verdict_of(struct measured_host *subject, uint64_t incarn
     return v;
 }
 
-/* The first to write this verdict. */
+/* Records and classifies a verdict when the first host writes it. */
 static struct verdict *judge(struct measure *m, uint32_t writer, struct measured_host *subject,
                              uint64_t incarnation, kith_time now_us)
 {
@@ -302,7 +302,7 @@ static void hold_for_dead(struct measure *m, uint32_t observer, struct measured_
     }
 }
 
-/* The member that a row of table member or verdict is about: its key ends with the id. */
+/* Returns the host that a row of table member or verdict refers to. The key ends with its id. */
 static struct measured_host *subject_of(struct measure *m, struct bytes storage_key)
 {
     struct measured_host key;
@@ -377,7 +377,7 @@ static void look_at_instance(struct measure *m, uint32_t host, struct bytes stor
     arena_deinit(&mem);
 }
 
-/* The batch is handed to the host's disk. */
+/* Call when the batch is handed to the host's disk. */
 static void look_at_slots(struct measure *m, uint32_t host, const struct effect_store *batch)
 {
     for (uint32_t k = 0; m->placed && k < batch->writes_n; k++) {
@@ -473,7 +473,7 @@ void measure_received(struct measure *m, uint32_t host, struct bytes frame, kith
 
 /* ---- traffic ---- */
 
-/* The lane and kind of a frame, read where peers of this version put them (proto/envelope.toml). */
+/* Reads a frame's lane and kind at the offsets that this version's encoder uses (proto/envelope.toml). */
 static bool skim_envelope(struct bytes frame, unsigned *lane, unsigned *kind)
 {
     const size_t at = 1 + 1 + 3 * 18 + 1 + 1; /* array, format, three ULIDs, protocol range */
@@ -487,7 +487,7 @@ static bool skim_envelope(struct bytes frame, unsigned *lane, unsigned *kind)
     return *lane < MEASURE_LANES && *kind < MEASURE_KINDS;
 }
 
-/* An observer tells another that it misses one: was it the first after this death? */
+/* Records the time of the first failure report after a death. */
 static void look_at_miss(struct measure *m, struct bytes frame, kith_time now_us)
 {
     struct measured_host key;
@@ -512,7 +512,7 @@ static void note_connections(struct measured_host *h)
     memcpy(h->open_max, h->open, sizeof(h->open));
 }
 
-/* From here on; what was open only before does not count. */
+/* Starts counting. Connections that were closed earlier do not count towards the maximum. */
 static void begin_count(struct measure *m)
 {
     m->counts = true;

@@ -1,6 +1,6 @@
 #ifndef KITH_SIM_MEASURE_INTERNAL_H
 #define KITH_SIM_MEASURE_INTERNAL_H
-/* What measure.c gathers and measure_result.c reads. */
+/* The data that measure.c collects and measure_result.c reports. */
 #include "lib/base/tree.h"
 #include "sim/measure.h"
 #include "sim/spread.h"
@@ -8,12 +8,12 @@
 #define MEASURE_LANES   8
 #define MEASURE_KINDS   256
 #define MEASURE_SOCKETS (NET_PUB + 1)
-/* Copies of a change are counted for so long after it. */
+/* Copies of a change are counted for this long after it. */
 #define MEASURE_COPIES_FOR (60 * KITH_SEC)
-/* A peer that loses so many of its packets is odd. */
+/* A peer with this packet loss or more is impaired. */
 #define MEASURE_LOSSY_PPM 500000u
 
-/* Ages, in tenths of a second; the last holds all that are older. */
+/* Histogram buckets of a tenth of a second. The last one also holds all greater ages. */
 #define MEASURE_AGES 601
 struct ages {
     uint64_t counts[MEASURE_AGES];
@@ -26,31 +26,31 @@ struct measured_host {
     uint32_t index;
     bool runs, paused;
     kith_time runs_since_us;
-    kith_time restart_after_us; /* it is to have restarted after that */
-    uint16_t incarnation;       /* with which it started; 1 until it is known */
+    kith_time restart_after_us; /* it must restart after this time; -1 if not */
+    uint16_t incarnation;       /* at its start; 1 until known */
     kith_time resumed_us;       /* -1: never paused */
-    uint32_t wrong;             /* others whom it holds for what they are not */
+    uint32_t wrong;             /* number of hosts of which it has a wrong view */
     uint32_t connections, connections_max;
     uint16_t open[MEASURE_SOCKETS][2],
-        open_max[MEASURE_SOCKETS][2]; /* by role; made here, by others */
+        open_max[MEASURE_SOCKETS][2]; /* by role; outgoing and incoming */
     uint64_t lane_bytes[MEASURE_LANES];
     uint64_t load_bytes;
     uint64_t kind_bytes[MEASURE_KINDS];
-    kith_time loads_us; /* when its loads are looked at next */
+    kith_time loads_us; /* time of its next load sample */
     uint64_t bytes, frames;
-    struct death *death;      /* it is down */
+    struct death *death;      /* set while it is down */
     struct verdict *verdicts; /* against it, newest first */
 };
 
 TREE_HEAD(host_tree, measured_host);
 
-/* Times since at_us, in us and plus one; 0: it does not know. */
+/* `suspected` and `known` hold microseconds since at_us, plus 1. 0 means not yet. */
 struct death {
     struct death *next;
     uint32_t host;
-    bool over; /* started again */
+    bool over;
     kith_time at_us;
-    uint32_t suspected; /* the first observer told another */
+    uint32_t suspected; /* time of the first failure report */
     uint32_t known[];
 };
 
@@ -65,16 +65,16 @@ struct write {
     struct write *next;
     uint32_t host;
     kith_time at_us;
-    struct bytes key, record; /* record: once it is written */
+    struct bytes key, record; /* `record` is empty until it is written */
     uint16_t *copies;
-    uint32_t held[]; /* as in struct death */
+    uint32_t held[]; /* per host: when it wrote the row, encoded as in struct death */
 };
 
 struct mark {
     struct mark *next;
     const char *what;
     kith_time at_us;
-    kith_time after_us; /* -1: not yet */
+    kith_time after_us; /* time until one view; -1 while pending */
 };
 
 struct measure {
@@ -83,21 +83,21 @@ struct measure {
     struct host_tree nodes;
     const struct net *net;
     kith_time from_us;
-    bool counts; /* frames and connections, since then */
-    uint16_t
-        *held; /* [observer * hosts_n + subject]: the incarnation it holds for alive; 0: none */
+    bool counts;    /* traffic counting has started */
+    uint16_t *held; /* [observer * hosts_n + subject]: the incarnation considered alive, or 0 */
     uint8_t *flaps; /* [observer * hosts_n + subject] */
-    uint64_t wrong; /* of all that run */
+    uint64_t wrong; /* wrong views over all running hosts */
     struct death *deaths;
     struct write *writes;
     struct mark *marks;
     bool cut;
-    kith_time cut_us;   /* when the latest cut began */
-    kith_time split_us; /* from then to the last who held one cut off from it for dead */
-    uint64_t split_pairs, split_unseen; /* at healing */
+    kith_time cut_us;   /* start of the latest partition */
+    kith_time split_us; /* time from then until the last host declared an unreachable host dead */
+    /* At healing: partitioned pairs, and those still considered alive. */
+    uint64_t split_pairs, split_unseen;
     struct ages load_ages, needed_ages;
     uint64_t verdicts, false_n, late_n, false_held;
-    kith_time applied_us;            /* when services were last; 0: never */
+    kith_time applied_us;            /* time of the last apply; 0 if none */
     struct spread *placed, *healthy; /* of slots; NULL before the first apply */
     struct measure_false first[MEASURE_FALSE_KEPT];
     uint64_t kind_frames[MEASURE_KINDS];

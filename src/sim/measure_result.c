@@ -27,14 +27,14 @@ static int by_value(const void *a, const void *b)
     return x < y ? -1 : x > y;
 }
 
-/* The smallest sample that so many per mille are not above. */
+/* Returns the nearest-rank percentile of sorted samples. */
 static double percentile(const struct samples *s, uint64_t per_mille)
 {
     size_t rank = (size_t)((s->n * per_mille + 999) / 1000);
     return s->n == 0 ? 0 : s->at[rank > 0 ? rank - 1 : 0];
 }
 
-/* Makes a row out of the samples, which are used up. */
+/* Adds a result row that summarizes the samples, and frees them. */
 static void row(struct measure_result *ret, const char *name, const char *unit, struct samples *s)
 {
     double sum = 0;
@@ -87,7 +87,7 @@ static double ms(uint32_t us_plus_one)
     return (double)(us_plus_one - 1) / 1000.0;
 }
 
-/* Who ran all the time since. */
+/* Returns whether the host has been running since `since_us`, and is not paused now. */
 static bool survived(const struct measured_host *h, kith_time since_us)
 {
     return h->runs && h->runs_since_us <= since_us && !h->paused;
@@ -136,8 +136,8 @@ static void deaths(const struct measure *m, struct measure_result *ret)
     }
     single(ret, "deaths", "", (double)n);
     single(ret, "deaths_cut_short", "", (double)cut_short);
-    row(ret, "death_suspected", "ms", &suspected); /* by the first */
-    row(ret, "death_found", "ms", &found);         /* by the first */
+    row(ret, "death_suspected", "ms", &suspected); /* first observer only */
+    row(ret, "death_found", "ms", &found);         /* first observer only */
     row(ret, "death_known", "ms", &known);
     row(ret, "verdict_spread", "ms", &spread);
 }
@@ -204,7 +204,7 @@ static void slots(const struct measure *m, const struct spread *spread, const ch
     row(ret, name, "ms", &times);
 }
 
-/* By kind of frame: the mean of all, and what the one sent that sent most. */
+/* Reports traffic by frame kind: the mean per host, and that of the host that sent most. */
 static void kinds(const struct measure *m, double seconds, uint32_t running,
                   struct measure_result *ret)
 {
@@ -278,7 +278,7 @@ static void traffic(const struct measure *m, kith_time now_us, struct measure_re
     }
 }
 
-/* In ms; the middle of its tenth of a second stands for an age. */
+/* Returns the midpoint of a histogram bucket, in ms. */
 static double age_ms(size_t tenths)
 {
     return (double)tenths * 100.0 + 50.0;

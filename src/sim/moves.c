@@ -6,7 +6,7 @@
 #include <string.h>
 
 #define LEAST_BYTES (UINT64_C(1) << 20)
-#define DOUBLINGS   15 /* from the least to the most */
+#define DOUBLINGS   15 /* number of size classes, each twice the previous one */
 
 static uint64_t size_of(const struct effect_move_data *e)
 {
@@ -22,7 +22,7 @@ void moves_begin(struct sim_queue *queue, const struct effect_move_data *e, uint
                  uint32_t to, uint32_t run, kith_time now_us)
 {
     uint64_t bytes = size_of(e);
-    struct buf which = {0}; /* as moves_end() reads it */
+    struct buf which = {0}; /* decoded by complete_pass() */
 
     if (e->pass == DATA_PASS_GIVE_UP)
         return;
@@ -43,7 +43,7 @@ void moves_begin(struct sim_queue *queue, const struct effect_move_data *e, uint
     buf_deinit(&which);
 }
 
-/* Whether there was anything to be brought. */
+/* Moves the directory if this is the last pass. Returns false if the source has no data. */
 static bool arrive(struct sim_folders *folders, uint32_t from, const struct sim_item *item,
                    struct ulid *ret_aside)
 {

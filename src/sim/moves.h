@@ -12,14 +12,15 @@
 #include "sim/sim_data_dirs.h"
 #include "sim/sim_queue.h"
 
-#define MOVES_RATE (UINT64_C(64) << 20) /* bytes a second */
+#define MOVES_RATE (UINT64_C(64) << 20) /* bytes per second */
 #define MOVES_FAIL 30
 
-/* Host `to` brings it from host `from` (NET_NOBODY: there is no such host); SIM_MOVED comes when it is over. */
+/* Starts a pass from host `from`, which is NET_NO_HOST if it does not exist, to host `to`. Schedules SIM_MOVED for
+ * its completion. */
 void moves_begin(struct sim_queue *queue, const struct effect_move_data *e, uint32_t from,
                  uint32_t to, uint32_t run, kith_time now_us);
 
-/* SIM_MOVED. */
+/* Handles SIM_MOVED, and returns the event for the daemon. */
 struct event_data_moved moves_end(struct net *net, struct sim_folders *folders, struct rng *rng,
                                   const struct sim_item *item);
 

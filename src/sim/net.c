@@ -18,38 +18,38 @@ struct conn {
     TREE_ENTRY(conn) by_uri;
     uint64_t uri_hash;
     uint32_t from;
-    uint32_t to; /* NET_NOBODY: no host has this address */
+    uint32_t to; /* NET_NO_HOST if no host has this address */
     enum net_role role;
-    uint32_t way;     /* enum net_way */
+    uint32_t way;     /* enum net_transport */
     struct bytes uri; /* owned */
     uint64_t index;
     bool up, wanted, connecting;
-    bool refused;         /* by a host whose daemon is gone; its maker was told */
-    uint32_t epoch;       /* grows when it breaks: what was under way then is lost */
-    kith_time last_us[2]; /* arrival of the newest frame, by direction: order is kept */
-    kith_time stalled_us; /* since when something could not get through; 0: nothing is held up */
+    bool refused;         /* the opener has been notified that the connection is down */
+    uint32_t epoch;       /* incremented when it breaks, which invalidates frames in flight */
+    kith_time last_us[2]; /* arrival of the newest frame per direction, to preserve order */
+    kith_time stalled_us; /* since when frames have been blocked; 0 if not stalled */
     kith_time retry_us;
-    kith_time used_us;             /* when its maker sent last */
+    kith_time used_us;             /* when the opener last sent a frame */
     struct held *held, **held_end; /* waiting for the connection, or for a partition to end */
     size_t held_count;
 };
 
 TREE_HEAD(conn_tree, conn);
 
-struct conns { /* in the order they were made */
+struct conns { /* in order of creation */
     struct conn **list;
     size_t n, cap;
 };
 
-/* What the network knows of a host beside what the world tells it. */
+/* The network's internal state for one host. */
 struct end {
     TREE_ENTRY(end) by_name;
     uint32_t host;
     struct bytes name;
-    struct conn_tree out; /* connections it makes, by URI */
-    struct conns made;    /* the same, in order */
-    struct conns pub;     /* to its PUB */
-    struct conns in;      /* to its ROUTERs */
+    struct conn_tree out; /* outgoing connections, by URI */
+    struct conns made;    /* the same, in order of creation */
+    struct conns pub;     /* connections to its PUB socket */
+    struct conns in;      /* connections to its ROUTER sockets */
     uint32_t place;
     uint32_t last_mile_us;
 };
@@ -85,7 +85,7 @@ static int end_compare(const struct end *a, const struct end *b)
 }
 TREE_FUNCTIONS(end_tree, end, by_name, end_compare)
 
-/* Each seed is a site of its own: one rack, a campus, or several cities. */
+/* Each seed picks a scale: one rack, a campus, or several cities. */
 static void draw_latency(struct net *n)
 {
     static const kith_time far_us[] = {300, 3000, 40000};
@@ -117,7 +117,6 @@ static void draw_places(struct net *n)
     mem_free(order);
 }
 
-/* Draws where the hosts stand. */
 static void net_place_hosts(struct net *n)
 {
     if (n->map)
@@ -150,7 +149,8 @@ void net_name(struct net *n, uint32_t host, struct bytes addr)
 
 static const char *const schemes[NET_WAYS] = {"tcp://", "ws://", "ipc://"};
 
-/* SCHEME://HOST:PORT: whose it is, by the port's last digit which socket, and by which way. NET_NOBODY: nobody's. */
+/* Resolves SCHEME://HOST:PORT to a host, or NET_NO_HOST. The scheme gives the transport, and the port's last digit
+ * the socket. */
 static uint32_t net_resolve(struct net *n, struct bytes uri, enum net_role *ret_role,
                             uint32_t *ret_way)
 {
@@ -189,7 +189,7 @@ static bool passes(const struct net *n, uint32_t from, uint32_t to)
     return !is_cut_to(n, from, to) && n->hosts[from].power && n->hosts[to].power;
 }
 
-/* Not only between the hosts, but also by what this connection was made to. */
+/* Like can_reach(), and also requires that the connection's transport is not blocked. */
 static bool net_goes(const struct net *n, const struct conn *c, uint32_t from, uint32_t to)
 {
     return passes(n, from, to) && !(n->hosts[c->to].closed_ways >> c->way & 1);
@@ -256,7 +256,7 @@ static void attempt(struct net *n, struct conn *c, kith_time now)
                  (struct bytes){0});
 }
 
-/* The connection to this address, which is wanted from now on: the one there is, or a new one. */
+/* Finds or creates the connection to `uri`, marks it as wanted, and starts connecting if needed. */
 static struct conn *net_connection(struct net *n, uint32_t from, struct bytes uri, kith_time now)
 {
     struct conn key = {.uri = uri, .uri_hash = hash64(uri)};
@@ -282,7 +282,8 @@ static struct conn *net_connection(struct net *n, uint32_t from, struct bytes ur
     return c;
 }
 
-/* What is under way on it is lost. Made again, when it is wanted. tell: its maker hears of it. */
+/* Breaks a connection, losing its frames in flight, and reconnects if it is wanted. With `notify`, the opener gets a
+ * link event. */
 static void net_break(struct net *n, struct conn *c, bool tell, kith_time now)
 {
     bool was_up = c->up;
@@ -317,8 +318,7 @@ static int by_index(const void *a, const void *b)
 }
 
 /*
- * All connections that a host has a part in, in the order they were made. The caller frees the list. All connections
- * that a host has a part in, in the order they were made. The caller frees the list.
+ * Lists a host's incoming and outgoing connections, in order of creation. The caller frees the list.
  */
 static struct conns net_all_of(const struct net *n, uint32_t host)
 {
@@ -336,7 +336,7 @@ static struct conns net_all_of(const struct net *n, uint32_t host)
     return all;
 }
 
-/* An attempt ends. */
+/* Completes a connection attempt, or schedules a retry with backoff. */
 static void net_connected(struct net *n, struct conn *c, kith_time now)
 {
     c->connecting = false;
@@ -393,7 +393,7 @@ static void net_drop_held(struct conn *c)
     c->held_count = 0;
 }
 
-/* Until the connection stands. */
+/* Queues a frame until the connection can deliver it. */
 static void hold(struct conn *c, bool answer, struct bytes frame)
 {
     if (c->held_count >= NET_QUEUE_MAX)
@@ -406,7 +406,7 @@ static void hold(struct conn *c, bool answer, struct bytes frame)
     c->held_count++;
 }
 
-/* Since when something could not get through; 0: nothing is held up. */
+/* Sets stalled_us, and maintains the count of stalled connections. */
 static void net_set_stalled(struct net *n, struct conn *c, kith_time at_us)
 {
     if (c->stalled_us != 0)
@@ -425,7 +425,7 @@ static void stall(struct net *n, struct conn *c, bool answer, struct bytes frame
     }
 }
 
-/* When a frame sent now arrives, its losses included. */
+/* Returns the arrival time of a frame sent now, including retransmissions. */
 static kith_time arrival(struct net *n, struct conn *c, bool answer, kith_time now)
 {
     uint32_t from = answer ? c->to : c->from, to = answer ? c->from : c->to;
@@ -461,8 +461,7 @@ static void transmit(struct net *n, struct conn *c, bool answer, struct bytes fr
 }
 
 /*
- * What waited for the connection, or for the way to be open, goes out in its order. What waited for the connection, or
- * for the way to be open, goes out in its order.
+ * Transmits the queued frames in order.
  */
 static void net_release_held(struct net *n, struct conn *c, kith_time at)
 {
@@ -611,7 +610,7 @@ void net_changed(struct net *n, kith_time now_us)
         if (!c->up || c->stalled_us == 0 || !net_goes(n, c, c->from, c->to) ||
             !net_goes(n, c, c->to, c->from))
             continue;
-        /* The next retransmission finds the way open: time-outs doubled since the first one. */
+        /* Resume at the next retransmission. The timeout has doubled with each one since the stall began. */
         kith_time rto = NET_RTO_MIN, at = c->stalled_us + rto;
         while (at < now_us) {
             rto *= 2;

@@ -30,29 +30,31 @@
 #define NET_RETRY_MAX       (2 * KITH_SEC)
 #define NET_RTO_MIN         (200 * KITH_MS)
 #define NET_IDLE            (20 * KITH_SEC)
-#define NET_QUEUE_MAX       256 /* frames a connection holds while it is not up; more are dropped */
-#define NET_NOBODY          UINT32_MAX
+/* Frames queued while a connection is down or stalled; more are dropped. */
+#define NET_QUEUE_MAX 256
+#define NET_NOBODY    UINT32_MAX
 
 enum net_role { NET_PROBE, NET_BULK, NET_PUB };
 
-/* By a URI's scheme. They differ in nothing but that one can be cut and the others not. */
+/* Selected by a URI's scheme. All transports behave the same, but each can be blocked separately. */
 enum net_way { NET_TCP, NET_WS, NET_IPC, NET_WAYS };
 
 struct net;
 
-/* What the world tells the network about a host. */
+/* The network state of a host, set by the simulation. */
 struct net_host {
-    bool deaf;    /* nothing reaches it */
-    bool dumb;    /* nothing that it sends arrives */
+    bool deaf;    /* all incoming traffic is blocked */
+    bool dumb;    /* all outgoing traffic is blocked */
     bool listens; /* a daemon runs and has bound its sockets */
-    bool power;   /* the kernel answers: refuses connections when nobody listens */
+    bool power;   /* the kernel is up, and refuses connections to closed ports */
     bool paused;
-    kith_time extra_us;   /* added to everything it sends */
-    uint32_t loss_ppm;    /* of its packets, in and out */
-    unsigned closed_ways; /* a bit for each enum net_way: what others connect to by it is cut */
+    kith_time extra_us; /* latency added to everything it sends */
+    uint32_t loss_ppm;  /* packet loss, in both directions */
+    /* A bit per enum net_transport: connections to this host over it are blocked. */
+    unsigned closed_ways;
 };
 
-/* Round trips between places, in us: [a * places + b]. */
+/* Round-trip times between locations, in us: [a * locations + b]. */
 struct net_map {
     const uint32_t *rtt_us;
     uint32_t places;
@@ -60,42 +62,44 @@ struct net_map {
 
 struct measure;
 
-/* map: NULL, or borrowed until net_free(). */
+/* `map` is NULL, or borrowed until net_free(). */
 struct net *net_new(uint32_t hosts, const struct net_map *map, struct rng *rng,
                     struct sim_queue *queue, struct fault_counts *counts);
-void net_measure(struct net *n,
-                 struct measure *m); /* is notified of frames and connections; borrowed */
+/* Reports frames and connections to `m`, which is borrowed. */
+void net_measure(struct net *n, struct measure *m);
 void net_free(struct net *n);
 
-struct net_host *net_host(struct net *n,
-                          uint32_t host); /* to be changed freely, then net_changed() */
+/* The caller may modify the result, and then calls net_changed(). */
+struct net_host *net_host(struct net *n, uint32_t host);
 void net_name(struct net *n, uint32_t host, struct bytes addr); /* host part of its URIs */
 void net_cut(struct net *n, uint32_t from, uint32_t to, bool on);
-bool net_is_cut(const struct net *n, uint32_t a, uint32_t b); /* in any direction */
+bool net_is_cut(const struct net *n, uint32_t a, uint32_t b); /* in either direction */
 kith_time net_one_way(const struct net *n, uint32_t a, uint32_t b);
-void net_heal(struct net *n, kith_time now_us); /* all cuts, losses and delays end */
-void net_changed(struct net *n,
-                 kith_time now_us); /* after cuts or hosts changed: what waited goes on */
-kith_time net_changed_us(const struct net *n); /* when it last did */
-void net_drop_host(struct net *n, uint32_t host, bool silent,
-                   kith_time now_us);                                /* its sockets close */
-void net_break_some(struct net *n, uint32_t host, kith_time now_us); /* connections are reset */
+/* Clears all partitions, packet loss and added latency. */
+void net_heal(struct net *n, kith_time now_us);
+/* Call after changing partitions or hosts. Resumes the stalled connections that can now deliver. */
+void net_changed(struct net *n, kith_time now_us);
+kith_time net_changed_us(const struct net *n); /* time of the last net_changed() */
+/* Closes the host's sockets. With `silent`, hosts that are connected to it get no reset. */
+void net_drop_host(struct net *n, uint32_t host, bool silent, kith_time now_us);
+void net_break_some(struct net *n, uint32_t host, kith_time now_us); /* each with probability 1/2 */
 
 void net_send(struct net *n, uint32_t from, struct bytes uri, struct bytes frame, kith_time now_us);
 void net_reply(struct net *n, uint32_t from, uint64_t route, struct bytes frame, kith_time now_us);
 void net_publish(struct net *n, uint32_t from, struct bytes frame, kith_time now_us);
 void net_subscribe(struct net *n, uint32_t from, struct bytes uri, bool on, kith_time now_us);
 
-/* The item is SIM_DELIVER, SIM_CONNECT, SIM_STALLED or SIM_IDLE. True: a frame is there for `*ret` to be
- * handed to the host item->host. */
+/* A delivered frame's origin and destination. */
 struct net_arrival {
     uint32_t sender;
     uint32_t host;
     enum net_role role;
-    bool answer;      /* on a connection that the host made itself */
-    uint64_t route;   /* 0 for answers and PUB */
+    bool answer;      /* arrived on a connection that the receiver opened */
+    uint64_t route;   /* 0 for replies and published frames */
     struct bytes uri; /* of the connection's listening side */
 };
+/* Handles SIM_DELIVER, SIM_CONNECT, SIM_STALLED and SIM_IDLE. Returns true if the item's frame must be handed to the
+ * host that *ret names. */
 bool net_item(struct net *n, const struct sim_item *item, struct net_arrival *ret);
 
 /* For SIM_LINK items: the URI of the connection. */

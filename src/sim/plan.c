@@ -14,7 +14,7 @@ struct plan {
     enum plan_kind kind;
     uint32_t weights[FAULT_KINDS];
     uint32_t weights_sum;
-    kith_time gap_us; /* mean */
+    kith_time gap_us; /* typical time between faults */
 };
 
 /* ---- shapes ---- */
@@ -26,20 +26,21 @@ struct plan {
 
 enum shape {
     SHAPE_TWO,    /* two parts */
-    SHAPE_ONE,    /* one host alone */
+    SHAPE_ONE,    /* one isolated host */
     SHAPE_THREE,  /* three parts */
-    SHAPE_BRIDGE, /* two parts, and one host that both hear */
-    SHAPE_RING,   /* each hears only the one before and the one after it */
-    SHAPE_LINK,   /* two hosts do not hear each other */
+    SHAPE_BRIDGE, /* two parts, and one host that reaches both */
+    SHAPE_RING,   /* each host reaches only its two neighbours */
+    SHAPE_LINK,   /* one pair of hosts is disconnected */
     SHAPES,
 };
 
-/* Of `n` hosts, with `from` drawn, and `to` for the shapes that need two: whether i hears j no more. */
+/* Returns whether the shape blocks traffic from host i to host j, among `n` hosts. `from` positions the shape, and
+ * `to` is the second position for the shapes that need one. */
 static bool shape_cuts(enum shape shape, uint32_t n, uint32_t from, uint32_t to, uint32_t i,
                        uint32_t j)
 {
     uint32_t a = (i + n - from % n) % n,
-             b = (j + n - from % n) % n; /* as if `from` were the first */
+             b = (j + n - from % n) % n; /* rotated so that `from` is 0 */
     uint32_t size = (to + n - from % n) % n;
 
     if (a == b)
@@ -65,8 +66,8 @@ static bool shape_cuts(enum shape shape, uint32_t n, uint32_t from, uint32_t to,
 
 /* ---- plans ---- */
 
-/* Half of the kinds are left out, each time other ones. Lost writes come with power cuts; ways are several,
- * and hosts forgotten, in scenarios only. */
+/* Each seed disables about half of the kinds. Some kinds are never picked here: lost writes result from power
+ * losses, and the others come only from scenarios or other plans. */
 static void weigh_all(struct plan *p)
 {
     for (int i = 0; i < FAULT_KINDS; i++)
@@ -157,7 +158,7 @@ void plan_draw(struct plan *p, struct plan_fault *ret)
         ret->value = rng_between(rng, 10 * KITH_MS, 300 * KITH_MS);
         break;
     case FAULT_CLOCK:
-        /* Mostly what a bad time server does, sometimes a wrong hour. */
+        /* Usually a small step, as from a bad time server; sometimes up to an hour. */
         ret->value = rng_below(rng, 4) ? rng_between(rng, -25 * KITH_SEC, 25 * KITH_SEC)
                                        : rng_between(rng, -KITH_HOUR, KITH_HOUR);
         break;
@@ -217,7 +218,7 @@ static void take_down(struct plan *p, const struct plan_fault *f, kith_time now_
     later(p, SIM_BOOT, f, now_us + f->lasts_us);
 }
 
-/* Not the first, which lets others in; nor before the services are there. */
+/* Never replaces the first host, which admits new ones, or any host before the services are up. */
 static void replace(struct plan *p, const struct plan_fault *f, kith_time now_us)
 {
     struct site *s = p->w->sites[f->who];
@@ -229,7 +230,7 @@ static void replace(struct plan *p, const struct plan_fault *f, kith_time now_us
     later(p, SIM_BOOT, f, now_us + f->lasts_us);
 }
 
-#define BACK_WITHIN (60 * KITH_SEC) /* as kithd says by default */
+#define BACK_WITHIN (60 * KITH_SEC) /* kithd's default */
 
 static void restart(struct plan *p, const struct plan_fault *f, kith_time now_us)
 {
@@ -275,7 +276,7 @@ void plan_begin(struct plan *p, const struct plan_fault *f, kith_time now_us)
     case FAULT_CUT:
     case FAULT_CUT_ONE_WAY:
         cut(p, f, true);
-        net_changed(p->w->net, now_us); /* what was on its way then arrives */
+        net_changed(p->w->net, now_us); /* records the time of the change */
         break;
     case FAULT_LOSS:
         h->loss_ppm = (uint32_t)f->value;
@@ -301,7 +302,7 @@ void plan_begin(struct plan *p, const struct plan_fault *f, kith_time now_us)
     case FAULT_PORT_TAKEN:
         sim_procs_take_port(site_procs(s));
         return;
-    default: /* not drawn, or played by churn.c */
+    default: /* never picked, or handled by churn.c */
         return;
     }
     later(p, SIM_FAULT_END, f, now_us + f->lasts_us);

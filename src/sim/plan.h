@@ -10,18 +10,18 @@
 struct plan_fault {
     enum fault kind;
     kith_time lasts_us;
-    uint32_t who;  /* host, from 0 */
-    uint32_t to;   /* cuts: the other side is hosts who .. to - 1 against the rest */
-    int64_t value; /* loss in ppm, latency or clock step in us; cuts: enum shape */
+    uint32_t who;  /* 0-based host index */
+    uint32_t to;   /* for partitions: separates hosts `who` to `to` - 1 from the rest */
+    int64_t value; /* loss in ppm, latency or clock step in us, or a partition's enum shape */
 };
 
 struct plan;
 
 enum plan_kind {
     PLAN_ALL,
-    /* nothing but daemons that are killed, hosts that lose power and disks that are slow or full, often */
+    /* only frequent daemon kills, power losses, and slow or full disks */
     PLAN_CRASHES,
-    /* nothing but cuts of all shapes, pauses, daemons that are restarted and wrong clocks, up to a minute long */
+    /* partitions, pauses, daemon kills and restarts, and clock steps, up to a minute long */
     PLAN_CUTS,
     /* partitions, pauses and crashes, and the faults of churn.h */
     PLAN_CHURN,
@@ -33,10 +33,10 @@ void plan_free(struct plan *p);
 /* Time until the next random fault. */
 kith_time plan_gap(struct plan *p);
 void plan_draw(struct plan *p, struct plan_fault *ret);
-/* The fault begins: SIM_FAULT_END or SIM_BOOT is scheduled for its end. */
+/* Starts the fault. If it has a duration, schedules SIM_FAULT_END, SIM_BOOT or SIM_RESUME. */
 void plan_begin(struct plan *p, const struct plan_fault *f, kith_time now_us);
 void plan_end(struct plan *p, const struct sim_item *item);
-/* All is well again: hosts that are down start, paused ones go on. */
+/* Ends all faults: hosts that are down start, and paused ones resume. */
 void plan_heal(struct plan *p, kith_time now_us);
 
 #endif

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define PATIENCE    (15 * KITH_SEC) /* longer than any peer takes to answer */
+#define PATIENCE    (15 * KITH_SEC) /* longer than any peer takes to respond */
 #define SESSION_TTL 6000u           /* ms */
 #define VALUES_MAX  65536u
 
@@ -24,11 +24,11 @@ enum query_name {
 struct client {
     enum query_name asked;
     uint64_t seq;
-    uint64_t value; /* that it counts to */
+    uint64_t value; /* the value being written */
     kith_time since_us;
     struct ulid session; /* zero: none */
-    bool holds;          /* was told so, and has not given it back */
-    bool succeeded;      /* since faults ended */
+    bool holds;          /* was granted the lock, and has not released it */
+    bool succeeded;      /* has incremented the key since healing */
 };
 
 struct race {
@@ -37,12 +37,12 @@ struct race {
     struct ulid id, boot;
     uint64_t seq;
     bool healed;
-    bool *counted;   /* by value */
-    uint32_t *turns; /* by LockIndex: the client that was told, from 1 */
+    bool *counted;   /* by value: an increment to it was acknowledged */
+    uint32_t *turns; /* by LockIndex: the 1-based client that was granted the lock */
     uint64_t highest;
     struct race_counts counts;
-    uint32_t counters; /* 0: all race */
-    uint32_t *took_us; /* each count that was answered */
+    uint32_t counters; /* see race_new() */
+    uint32_t *took_us; /* latency of each increment that got a result */
     size_t took_n, took_cap;
     struct ulid_source ulids;
 };
@@ -100,13 +100,12 @@ static void note_took(struct race *r, kith_time took_us)
     r->took_us[r->took_n++] = (uint32_t)took_us;
 }
 
-/* The client of this host takes part. */
 static bool takes_part(const struct race *r, uint32_t host)
 {
     return !r->counters || host < r->counters;
 }
 
-/* ---- what is asked ---- */
+/* ---- requests ---- */
 
 static void ask(struct race *r, uint32_t host, enum query_name what, enum wire_kind kind,
                 const struct buf *payload, kith_time now_us)
@@ -143,7 +142,7 @@ static void change(struct race *r, uint32_t host, enum query_name what, const st
     buf_deinit(&payload);
 }
 
-/* What the key is at, as the host shows it; its index, 0 when it is not there. */
+/* Returns the key's value on the host, and sets its index. Both are 0 if the key is missing. */
 static uint64_t read_key(const struct race *r, uint32_t host, uint64_t *ret_index)
 {
     const struct state *state = peer_state(site_peer(r->w->sites[host]));
@@ -206,8 +205,7 @@ static void forget(struct race *r, struct client *c)
 {
     r->counts.unknown += c->asked == ASKED_COUNT;
     if (c->asked == ASKED_LOCK || c->asked == ASKED_UNLOCK)
-        c->session =
-            (struct ulid){0}; /* nobody knows what it has: another one, and this one lapses */
+        c->session = (struct ulid){0}; /* the lock state is unknown, so let the session expire */
     c->holds = false;
     c->asked = QUERY_NAME_NOTHING;
 }
@@ -236,7 +234,7 @@ kith_time race_act(struct race *r, uint32_t host, kith_time now_us)
     return now_us + rng_between(rng, 20 * KITH_MS, 400 * KITH_MS);
 }
 
-/* ---- answers ---- */
+/* ---- responses ---- */
 
 static void told_counted(struct race *r, uint32_t host, kith_time now_us)
 {
@@ -313,7 +311,7 @@ void race_reply(struct race *r, uint32_t host, uint64_t route, struct bytes fram
     struct arena mem = {0};
 
     if ((route & (RACE_ROUTE - 1)) != c->seq || c->asked == QUERY_NAME_NOTHING)
-        return; /* nobody waits for it any more */
+        return; /* the request has timed out */
     if (frame_unpack(&f, frame, &r->w->cluster, &err) != 0)
         check_violation(r->w->check, host, now_us, "answers a client with garbage: %s", err.why);
     else if (f.envelope.kind == WIRE_KEYS_CHANGED &&
@@ -328,7 +326,7 @@ void race_reply(struct race *r, uint32_t host, uint64_t route, struct bytes fram
     arena_deinit(&mem);
 }
 
-/* ---- the end ---- */
+/* ---- healing and final checks ---- */
 
 void race_heal(struct race *r)
 {

@@ -17,28 +17,27 @@
 
 struct race;
 
-/* `counters`: only the clients of so many hosts, the first ones, and they count and take no locks, one count after the
- * other; 0: all race. */
+/* If `counters` is not 0, only the clients of the first `counters` hosts run, and they only increment the key. */
 struct race *race_new(struct site_world *w, uint32_t counters);
-void race_free(struct race *r); /* may be given NULL */
+void race_free(struct race *r); /* accepts NULL */
 
-/* The client of this host does something. Returns when it wants to do more; KITH_NEVER: it rests. */
+/* Runs one action of the host's client. Returns the time of its next action, or KITH_NEVER. */
 kith_time race_act(struct race *r, uint32_t host, kith_time now_us);
 void race_reply(struct race *r, uint32_t host, uint64_t route, struct bytes frame,
                 kith_time now_us);
 
-/* Faults have ended. */
+/* Call when the faults have healed. */
 void race_heal(struct race *r);
-/* Everybody has succeeded since; else *why says who has not. */
+/* Returns whether every client has succeeded since healing. If not, *why names one. */
 bool race_is_over(const struct race *r, struct buf *why);
-/* What the key is at in the end, as this host has it. */
+/* Checks the key's final value on this host. */
 void race_final(struct race *r, uint32_t host, kith_time now_us);
 
 struct race_counts {
-    uint64_t counted, locked;     /* told true */
-    uint64_t told_false, refused; /* told false; an error, and nothing was changed */
-    uint64_t unknown;             /* an error or none, and it may have happened */
-    kith_time p50_us, p99_us;     /* from a count to its answer, false ones too */
+    uint64_t counted, locked;     /* successful increments and lock acquisitions */
+    uint64_t told_false, refused; /* failed conditions; errors that changed nothing */
+    uint64_t unknown;             /* increments with an unknown outcome */
+    kith_time p50_us, p99_us;     /* latency of increments, including failed conditions */
 };
 
 struct race_counts race_counts(const struct race *r);

@@ -44,7 +44,7 @@ static void cut(struct site_world *w, const struct scenario_fault *f)
     mem_free(to);
 }
 
-/* Standing still for a while begins after a while, and then again, until all heals. */
+/* Schedules the first of a series of random pauses, which repeat until healing. */
 static void pause_now_and_then(struct site_world *w, const struct scenario_fault *f, uint32_t host,
                                kith_time now_us)
 {
@@ -75,7 +75,7 @@ void script_pause(struct site_world *w, const struct sim_item *item)
     sim_queue_add(w->queue, &again);
 }
 
-/* A daemon that is killed is up again so long after. */
+/* Time between killing a daemon and restarting it. */
 #define BOUNCE_DOWN (200 * KITH_MS)
 
 static void bounce(struct site_world *w, const struct scenario_fault *f, uint32_t host,
@@ -103,7 +103,7 @@ static void leave(struct site *s, kith_time now_us)
     site_event(s, &event, now_us);
 }
 
-/* What is done to one host's daemon or power. */
+/* Applies a fault to one host's daemon or power. */
 static void act_on(struct site_world *w, const struct scenario_fault *f, uint32_t host,
                    kith_time now_us)
 {
@@ -134,7 +134,7 @@ static void act_on(struct site_world *w, const struct scenario_fault *f, uint32_
     }
 }
 
-/* What is done to the world around one host. */
+/* Applies the other per-host actions: network, clock, disk, processes and operator commands. */
 static void act_around(struct site_world *w, const struct scenario_fault *f, uint32_t host,
                        kith_time now_us)
 {

@@ -5,7 +5,7 @@
 #include "formats/spec/scenario.h"
 #include "sim/site.h"
 
-/* A mark for each host that is meant. The caller frees it with mem_free(). */
+/* Returns one flag per host, set for the selected ones. The caller frees it with mem_free(). */
 bool *script_pick(struct rng *rng, uint32_t hosts, const struct scenario_peers *peers);
 
 void script_pause(struct site_world *w, const struct sim_item *item);  /* SIM_PAUSE */

@@ -9,7 +9,7 @@
 
 #define STEP (10 * KITH_SEC)
 
-struct told { /* by whom last, and that it lasts */
+struct told { /* the last notification of an alert */
     uint64_t id;
     uint32_t host;
     bool lasts;
@@ -17,7 +17,7 @@ struct told { /* by whom last, and that it lasts */
 
 struct sim_alerts {
     struct arena mem;
-    struct metric_value *figures; /* of every host alike */
+    struct metric_value *figures; /* shared by all hosts */
     bool *floods;
     kith_time *next_us;
     uint32_t flooded, hosts;
@@ -82,7 +82,7 @@ bool sim_alerts_measure(struct sim_alerts *a, uint32_t host, kith_time now_us, s
 
 /* ---- the receiver ---- */
 
-/* Where it stands in the list, or would. */
+/* Returns the alert's position or insertion point in `received`. */
 static size_t find(const struct sim_alerts *a, uint64_t id)
 {
     size_t low = 0, high = a->told_n;
@@ -140,7 +140,7 @@ void sim_alerts_told(struct site_world *w, uint32_t host, uint32_t run,
     arena_deinit(&mem);
 }
 
-/* ---- at the end ---- */
+/* ---- final checks ---- */
 
 void sim_alerts_final(struct site_world *w, kith_time now_us)
 {

@@ -15,17 +15,17 @@ struct sim_alerts;
 struct sim_alerts *sim_alerts_new(uint32_t hosts);
 void sim_alerts_free(struct sim_alerts *a);
 
-/* From now on this host's figures are too high. */
+/* From now on, this host's metrics exceed the rule's threshold. */
 void sim_alerts_flood(struct sim_alerts *a, uint32_t host);
-/* True: it is time for a step of its history, which *ret is. */
+/* Returns true, with an EVENT_MEASURE in *ret, if the host's next measurement is due. */
 bool sim_alerts_measure(struct sim_alerts *a, uint32_t host, kith_time now_us, struct event *ret);
-/* A host tells the receiver, which answers (SIM_NOTIFIED). */
+/* Checks a host's notification to the receiver, and schedules the response (SIM_NOTIFIED). */
 void sim_alerts_told(struct site_world *w, uint32_t host, uint32_t run,
                      const struct effect_notify *e, kith_time now_us);
-/* All has healed for a while. */
+/* Runs the final checks. Call after convergence. */
 void sim_alerts_final(struct site_world *w, kith_time now_us);
 
-/* The rule, and the receiver. In mem. */
+/* Returns the request that sets the rule and the receiver, in `mem`. */
 struct put_alert_rules sim_alerts_rules(struct arena *mem);
 
 #endif

@@ -9,7 +9,7 @@ struct operator_dir {
     char slot[160]; /* SERVICE/SLOT */
     bool aside;
     struct ulid data;
-    uint64_t writes; /* of its lineage that are in it */
+    uint64_t writes; /* the number of its lineage's writes that it contains */
 };
 
 struct lineage {
@@ -46,7 +46,7 @@ static void name_slot(char ret[160], struct bytes service, struct bytes slot)
     memcpy(ret + len + 1, slot.data, more);
 }
 
-/* What stands in a slot's place. */
+/* Returns the slot's current directory on a host, ignoring retained ones. */
 static struct operator_dir *find(const struct sim_folders *f, uint32_t host, const char *slot)
 {
     for (size_t i = 0; i < f->count; i++) {

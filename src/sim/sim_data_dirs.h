@@ -12,18 +12,19 @@ struct sim_folders;
 struct sim_folders *sim_data_dirs_new(void);
 void sim_data_dirs_free(struct sim_folders *f);
 
-/* An instance starts on a host. Fills in what the answer says of its data; `why` when it cannot start. NULL, or which
- * rule of data was broken by starting it. */
+/* Call when an instance starts on a host. Fills in the data fields of *ret, and `why` if it cannot start. Returns
+ * NULL, or the data invariant that the start violates. */
 const char *sim_data_dirs_start(struct sim_folders *f, uint32_t host, const struct effect_start *e,
                                 struct event_started *ret);
 
-/* What `from` has of a slot is on `to` now, as after the last pass of EFFECT_MOVE_DATA. False: `from` has nothing. */
+/* Copies a slot's data from `from` to `to`, as the last pass of EFFECT_MOVE_DATA does. Returns false if `from` has
+ * no data. */
 bool sim_data_dirs_move(struct sim_folders *f, uint32_t from, uint32_t to,
                         const struct effect_move_data *e, struct ulid *ret_aside);
-/* DATA_PASS_REMOVE */
+/* Removes a host's copies of a slot's lineage, as DATA_PASS_REMOVE does. */
 void sim_data_dirs_remove(struct sim_folders *f, uint32_t host, const struct effect_move_data *e);
 
-/* How many there are on a host, also aside. */
+/* Counts a host's directories, including retained ones. */
 uint32_t sim_data_dirs_count(const struct sim_folders *f, uint32_t host);
 
 #endif

@@ -6,7 +6,7 @@
 #include <string.h>
 
 struct run {
-    struct ulid id; /* first: it is found by an index of ids */
+    struct ulid id; /* must be first: the id index points here */
     uint32_t host;
     kith_time at_us;
 };
@@ -15,7 +15,7 @@ struct sim_jobs {
     struct ulid_index runs;
     struct run **all;
     uint64_t runs_n;
-    kith_time last_us[SIM_JOBS_N]; /* when a run of it began last */
+    kith_time last_us[SIM_JOBS_N]; /* start of each job's last run */
     struct service_spec specs[SIM_JOBS_N];
 };
 

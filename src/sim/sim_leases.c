@@ -8,7 +8,7 @@
 
 #include <string.h>
 
-struct fence { /* the last that a slot had */
+struct fence { /* a slot's last fencing number */
     char *slot;
     uint64_t number;
 };
@@ -88,7 +88,7 @@ static void check_fence(struct site_world *w, uint32_t host, const char *slot, u
     l->fences[i].number = number;
 }
 
-/* The host of a process of this slot that lives; sites_n: none does. */
+/* Returns another host with a live process of this slot, or sites_n if there is none. */
 static uint32_t other_host(struct site_world *w, uint32_t host, const char *slot, kith_time now_us)
 {
     uint32_t i = 0;
@@ -116,15 +116,15 @@ void sim_leases_start(struct site_world *w, uint32_t host, const struct effect_s
     buf_deinit(&slot);
 }
 
-/* ---- ends ---- */
+/* ---- lease expiry ---- */
 
 static bool works(const struct site_world *w, uint32_t host)
 {
     return site_works(w->sites[host]);
 }
 
-/* Whoever is considered dead, and knows it, has no say until it has risen; one that was so twice within minutes takes
- * its time (core/gossip/membership/self.h). */
+/* A host that knows it was declared dead cannot vote until it has refuted that. It delays the refutation if that
+ * happened twice within minutes (core/gossip/membership/self.h). */
 static bool is_held_for_dead(const struct site_world *w, uint32_t host)
 {
     const struct member *m =
@@ -132,7 +132,7 @@ static bool is_held_for_dead(const struct site_world *w, uint32_t host)
     return m && m->state == MEMBER_STATE_DEAD;
 }
 
-/* The latest voter set that a host knows of; n 0: there is none. */
+/* Returns the newest voter set that any running host has; n is 0 if there is none. */
 static struct voters newest_set(const struct site_world *w)
 {
     struct voters newest = {0};
@@ -159,7 +159,7 @@ bool sim_leases_can_spare(const struct site_world *w, uint32_t host)
     return 2 * left > set.n;
 }
 
-/* It and all that it reaches reach each other, and are more than half. */
+/* Returns whether the hosts that `host` reaches all reach each other, and include a majority of the voters. */
 static bool has_majority(const struct site_world *w, uint32_t host)
 {
     struct voters set = newest_set(w);

@@ -18,18 +18,19 @@ struct sim_leases;
 struct sim_leases *sim_leases_new(void);
 void sim_leases_free(struct sim_leases *l);
 
-/* Gives the operator's services their policies, by turns. */
+/* Assigns the partition modes to the operator's services in rotation. */
 void sim_leases_use(struct service_spec *specs, size_t n);
 
-/* A host starts a process. w->leases NULL: nothing is looked at. */
+/* Call when a host starts a process. Does nothing if w->leases is NULL. */
 void sim_leases_start(struct site_world *w, uint32_t host, const struct effect_start *e,
                       kith_time now_us);
-/* A process is ended, by its daemon or by kith-run, since its lease runs out. */
+/* Call when the daemon or kith-run stops a process because its lease expires. */
 void sim_leases_lapsed(struct site_world *w, uint32_t host, const struct ulid *instance,
                        kith_time now_us);
-/* Whether a majority of the voters is left when this host is gone for good: else what they alone had is lost. */
+/* Returns whether a majority of the voters remains if this host is lost permanently. Otherwise decided data could be
+ * lost. */
 bool sim_leases_can_spare(const struct site_world *w, uint32_t host);
-/* A fault begins or ends. */
+/* Call when a fault begins or ends. */
 void sim_leases_disturbed(struct site_world *w, kith_time now_us);
 
 #endif

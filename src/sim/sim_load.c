@@ -17,11 +17,12 @@ struct sim_load {
     struct ulid_source ulids;
     uint64_t sent, failed, seq;
     bool applied;
-    bool versions;    /* its services get new programs, bad ones among them */
-    uint32_t removed; /* a bit for each that may have been: a first version is a good one */
+    bool versions; /* see sim_load_new() */
+    /* A bit per service that may have been removed; its first version must be good. */
+    uint32_t removed;
 };
 
-/* s0 .. s5: each needs up to two of those before it, so that together they have layers. */
+/* Builds one of s0 to s5. Each depends on up to two earlier ones, so the graph has several layers. */
 static void make_spec(struct sim_load *l, size_t i)
 {
     struct service_spec *s = &l->specs[i];
@@ -66,7 +67,7 @@ static void make_spec(struct sim_load *l, size_t i)
         .env_n = needs_n,
         .data = i % 3 == 1 && !l->w->replaces ? DATA_KIND_STATE : DATA_KIND_CACHE,
     };
-    if (i % 3 == 2 && !l->w->replaces) { /* data that count, and may be lost */
+    if (i % 3 == 2 && !l->w->replaces) { /* persistent data that may be lost */
         argv[1] = bytes_str("${addr}:${port.main}:${data}");
     }
 }

@@ -12,16 +12,16 @@ struct proc {
     uint32_t pid;
     int64_t exit_status;
     int64_t started_ms;
-    kith_time ready_us; /* answers checks from then on */
+    kith_time ready_us; /* passes checks from this time on */
     kith_time sick_from_us, sick_until_us;
-    kith_time ended_us; /* told to end, or not alive any more, since then; 0: neither */
-    bool ending;        /* a signal is on its way to its end */
-    kith_time gone_us;  /* then it has ended, whenever its daemon hears of it */
-    kith_time lease_us; /* it may run until then; 0: it needs no lease */
+    kith_time ended_us; /* when it was signalled to stop, or exited; 0 if neither */
+    bool ending;        /* will exit in response to a signal */
+    kith_time gone_us;  /* the real exit time, regardless of when the daemon learns of it */
+    kith_time lease_us; /* lease expiry; 0 if it needs no lease */
     kith_time grace_us;
     bool lapsed;
-    char *of;                 /* service and slot */
-    struct ulid data, aside;  /* as its start is told */
+    char *of;                 /* SERVICE/SLOT */
+    struct ulid data, aside;  /* reported in EVENT_STARTED */
     struct bound_port *ports; /* names are borrowed from `names` */
     uint32_t ports_n;
     struct arena names;
@@ -33,10 +33,10 @@ static int proc_compare(const struct proc *a, const struct proc *b)
 }
 TREE_DEFINE(proc_tree, proc, by_id, proc_compare)
 
-/* Of a process that is no more. */
+/* The record of a removed process. */
 struct former {
     struct ulid instance;
-    kith_time until_us; /* it was well */
+    kith_time until_us; /* it was healthy until this time */
 };
 
 #define FORMER_MAX 64
@@ -50,7 +50,7 @@ struct sim_procs {
     size_t count;
     uint32_t next_pid;
     bool port_taken;
-    struct former former[FORMER_MAX]; /* the latest */
+    struct former former[FORMER_MAX]; /* a ring of the latest ones */
     uint32_t former_n;
 };
 
@@ -66,7 +66,7 @@ struct sim_procs *sim_procs_new(uint32_t host, struct rng *rng, struct sim_queue
     return p;
 }
 
-/* Until when it was well; KITH_NEVER: it is. */
+/* Returns when the process stopped being healthy, or KITH_NEVER if it still is. */
 static kith_time well_until(const struct proc *proc, kith_time now_us)
 {
     if (proc->ended_us)
@@ -122,8 +122,8 @@ static void schedule(struct sim_procs *p, enum sim_kind kind, kith_time at, uint
     sim_queue_add(p->queue, &item);
 }
 
-/* The process ends then, unless it does so earlier. An exit finds its daemon whatever run that is: the exit status is
- * kept. */
+/* Schedules the process's exit, unless it exits earlier. The exit status is kept, so the item is valid for any run
+ * of the daemon. */
 static void end_at(struct sim_procs *p, struct proc *proc, kith_time at_us, uint64_t status)
 {
     proc->gone_us = kith_time_min(proc->gone_us, at_us);
@@ -221,7 +221,7 @@ void sim_procs_signal(struct sim_procs *p, const struct effect_signal *signal, k
         return;
     if (!proc->ended_us)
         proc->ended_us = now_us;
-    /* One in ten does not care for polite signals. */
+    /* One time in ten, a signal other than SIGKILL is ignored. */
     if (!kill && rng_below(p->rng, 10) == 0)
         return;
     proc->ending = true;
@@ -310,7 +310,7 @@ bool sim_procs_was_healthy(struct sim_procs *p, const struct ulid *instance, kit
         return well_until(proc, now_us) >= from_us;
     for (uint32_t i = 0; i < FORMER_MAX; i++) {
         if (ulid_equal(&p->former[i].instance, instance) && p->former[i].until_us >= from_us)
-            return true; /* it may have been started there more than once */
+            return true; /* an instance may have several records */
     }
     return false;
 }
@@ -410,7 +410,8 @@ bool sim_procs_fail_one(struct sim_procs *p, bool sick, kith_time now_us)
             kith_time until_us = now_us + rng_between(p->rng, 2 * KITH_SEC, 10 * KITH_SEC);
 
             proc->sick_from_us = now_us;
-            if (until_us > proc->sick_until_us) /* else it is one that never gets well */
+            /* Never shortens it, so PROCS_NEVER_HEALTHY stays unhealthy. */
+            if (until_us > proc->sick_until_us)
                 proc->sick_until_us = until_us;
         } else {
             p->counts->n[FAULT_EXIT]++;

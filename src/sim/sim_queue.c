@@ -18,7 +18,7 @@ static bool before(const struct queue_due *a, const struct queue_due *b)
     return a->at_us != b->at_us ? a->at_us < b->at_us : a->order < b->order;
 }
 
-/* The free places are those behind the heap. */
+/* The new entries after the heap hold the new free indexes. */
 static void grow(struct sim_queue *q)
 {
     size_t former = q->cap;

@@ -9,35 +9,35 @@
 
 enum sim_kind {
     SIM_WAKE,      /* a host's deadline */
-    SIM_DELIVER,   /* a frame arrives: conn, direction */
-    SIM_CONNECT,   /* a connection attempt ends: conn */
-    SIM_STALLED,   /* a connection has carried nothing for too long: conn */
-    SIM_IDLE,      /* a connection may have been unused for long: conn */
-    SIM_LINK,      /* a host hears that its connection opened or closed */
+    SIM_DELIVER,   /* a frame arrives; a: connection, c: direction */
+    SIM_CONNECT,   /* a connection attempt completes; a: connection */
+    SIM_STALLED,   /* a stalled connection may time out; a: connection */
+    SIM_IDLE,      /* an idle connection may be closed; a: connection */
+    SIM_LINK,      /* a host is notified that its connection opened or closed */
     SIM_DISK,      /* a store batch is done */
-    SIM_CLAIMED,   /* ports were tried: instance */
-    SIM_STARTED,   /* a process runs: instance */
-    SIM_EXITED,    /* a process ended: instance */
-    SIM_CHECKED,   /* a check ended: instance */
+    SIM_CLAIMED,   /* a port claim completes; data: instance */
+    SIM_STARTED,   /* a process has started; data: instance */
+    SIM_EXITED,    /* a process has exited; data: instance */
+    SIM_CHECKED,   /* a check completes; data: instance */
     SIM_LOG_READ,  /* output was read */
-    SIM_MOVED,     /* a data folder was brought, or not */
-    SIM_NOTIFIED,  /* a receiver of alerts has answered: a: number */
-    SIM_BACKED_UP, /* a backup is written, which nobody reads */
-    SIM_COUNTED,   /* what the virtual shell counts is told: nothing */
-    SIM_LAPSE,     /* a lease may have run out, as kith-run knows it: instance, a: pid */
+    SIM_MOVED,     /* a pass of a data move completes */
+    SIM_NOTIFIED,  /* an alert receiver responds; a: number */
+    SIM_BACKED_UP, /* a backup completes; nothing is written */
+    SIM_COUNTED,   /* the daemon's counters are reported, always empty */
+    SIM_LAPSE,     /* kith-run checks a lease for expiry; data: instance, a: pid */
     SIM_BOOT,      /* a host's daemon starts */
-    SIM_RESUME,    /* a paused host goes on */
-    SIM_PAUSE,  /* a host stands still for a while, again and again: a, b: between, c: generation */
-    SIM_BOUNCE, /* a host's daemon is killed, and starts again at b */
-    SIM_MARK,   /* from here on it is measured when all agree: a: enum sim_mark */
-    SIM_FAULT,  /* the next fault begins */
-    SIM_CHURN,  /* a later part of a fault, or a command: churn.c */
+    SIM_RESUME,    /* a paused host resumes */
+    SIM_PAUSE,     /* a repeating pause; a, b: range of durations, c: generation */
+    SIM_BOUNCE,    /* a host's daemon is killed; a SIM_BOOT follows */
+    SIM_MARK,      /* start measuring the time until one view; a: enum sim_mark */
+    SIM_FAULT,     /* the next fault begins */
+    SIM_CHURN,     /* a later part of a fault, or a command: churn.c */
     SIM_FAULT_END, /* a fault ends */
-    SIM_LOAD,      /* the operator does something */
-    SIM_RACE,      /* a host's client does something */
-    SIM_CLIENT,    /* likewise: churn_clients.h */
-    SIM_HEAL,      /* faults are over */
-    SIM_LOOK,      /* has it converged? */
+    SIM_LOAD,      /* the operator's next action */
+    SIM_RACE,      /* the next action of a client of race.h */
+    SIM_CLIENT,    /* the next action of a client of churn_clients.h */
+    SIM_HEAL,      /* all faults end */
+    SIM_LOOK,      /* check for convergence */
 };
 
 enum sim_mark { SIM_MARK_START, SIM_MARK_BOUNCE };
@@ -46,22 +46,22 @@ struct sim_item {
     kith_time at_us;
     uint64_t order;
     enum sim_kind kind;
-    uint32_t host;     /* whom it concerns */
-    uint32_t run;      /* of the host when it was scheduled: from an earlier run it is stale */
-    uint64_t a, b, c;  /* by kind */
-    struct bytes data; /* owned by the queue until popped, then by whoever pops */
+    uint32_t host;     /* the target host */
+    uint32_t run;      /* the daemon's run when scheduled; items of earlier runs are stale */
+    uint64_t a, b, c;  /* arguments, depending on `kind` */
+    struct bytes data; /* owned by the queue until popped, then by the caller */
 };
 
-/* A heap of when and where: items are large and stay in their places. */
+/* An entry of the binary heap. Items are large, so the heap holds only their indexes. */
 struct queue_due {
     kith_time at_us;
     uint64_t order;
     uint32_t place;
 };
 
-struct sim_queue { /* a zeroed one is valid and empty */
+struct sim_queue { /* zero-initialize before use */
     struct queue_due *due;
-    struct sim_item *items; /* as many places as `due` has; those from due[count] on are free */
+    struct sim_item *items; /* the entries from heap[count] on hold the free indexes */
     size_t count, cap;
     uint64_t order;
 };
@@ -69,7 +69,7 @@ struct sim_queue { /* a zeroed one is valid and empty */
 void sim_queue_deinit(struct sim_queue *q);
 /* Copies item->data. */
 void sim_queue_add(struct sim_queue *q, const struct sim_item *item);
-/* False: empty. The caller frees ret->data.data with mem_free(). */
+/* Returns false if the queue is empty. The caller frees ret->data.data with mem_free(). */
 bool sim_queue_pop(struct sim_queue *q, struct sim_item *ret);
 
 #endif

@@ -47,7 +47,8 @@ static void add_once(struct ulid *list, size_t *n, const struct ulid *id)
     list[(*n)++] = *id;
 }
 
-/* Its host's daemon is away, and said that it is back soon, or a coordinator has seen that it answers all the same. */
+/* Returns whether the instance stays in use while its daemon is down: the daemon announced a restart, or a
+ * coordinator found that the instance still responds. */
 static bool is_answering(const struct state *state, const struct members *members,
                          const struct ulid *node, const struct ulid *instance,
                          const struct instance_row *i)
@@ -80,7 +81,8 @@ size_t sim_view_healthy(const struct state *state, const struct members *members
         struct instance_row i;
         struct ulid node = key_ulid(row, 0);
         struct ulid id = key_ulid(row, 16);
-        wire_decode_again(&i, &instance_row_struct, row->value, mem); /* as the peer took it */
+        /* The peer has already validated the row. */
+        wire_decode_again(&i, &instance_row_struct, row->value, mem);
         if (i.state == INSTANCE_STATE_RUNNING &&
             (is_alive(members, &node) || ulid_equal(&node, self) ||
              is_answering(state, members, &node, &id, &i)))
@@ -98,7 +100,7 @@ static const struct row *spec_of(const struct state *state, const struct ulid *s
     return state_get(state, TABLE_ID_SPEC, bytes_of(key, sizeof(key)));
 }
 
-/* Ids of the services that a specification needs; unknown names are left out and make *missing true. */
+/* Lists the ids of a specification's dependencies. Unknown names are omitted, and set *missing. */
 static size_t needs_of(const struct state *state, const struct ulid *service,
                        const struct ulid *spec, struct ulid *ret, size_t max, bool *missing)
 {
@@ -149,7 +151,7 @@ static struct sim_view_service *find(struct sim_view_service *list, size_t n, co
     return NULL;
 }
 
-/* Marks what can run: what needs nothing first, then what needs only that, until nothing is added. */
+/* Sets can_run by iterating to a fixed point, starting from the services without dependencies. */
 static void mark_can_run(const struct state *state, struct sim_view_service *list, size_t n,
                          const struct ulid *specs)
 {
@@ -199,7 +201,7 @@ size_t sim_view_services(const struct state *state, const struct members *member
         struct name_row name;
         if (service_row_decode(&s, row->value, mem, &err) != 0)
             continue;
-        /* A second creation of a name settled to the first: it is an alias and runs nothing. */
+        /* Skip a service that lost its name to another creation: it is an alias, and runs nothing. */
         const struct row *named = state_get(state, TABLE_ID_NAME, s.name);
         struct ulid id = key_ulid(row, 0);
         if (!named || name_row_decode(&name, named->value, mem, &err) != 0 ||
@@ -233,7 +235,7 @@ static bool uses_endpoints(const struct state *state, const struct instance_row 
     return uses;
 }
 
-/* Somebody moves its slot to another host. */
+/* Returns whether the instance's slot is being moved to another host. */
 static bool moves_away(const struct state *state, const struct ulid *node,
                        const struct instance_row *i)
 {
@@ -253,7 +255,7 @@ static bool moves_away(const struct state *state, const struct ulid *node,
     return moves;
 }
 
-/* The version that was applied last does not run: the one before does. */
+/* Returns whether the version is marked bad, so that the previous one runs instead. */
 static bool is_bad(const struct state *state, const struct ulid *service, const struct ulid *spec)
 {
     struct ulid key[2] = {*service, *spec};
@@ -266,7 +268,7 @@ static bool is_bad(const struct state *state, const struct ulid *service, const 
     return bad;
 }
 
-/* Whether somebody wants it otherwise than it was started. */
+/* Returns whether the desired state has changed in a way that justifies stopping the instance. */
 static bool is_concerned(const struct state *state, const struct ulid *node,
                          const struct instance_row *i, const struct service_row *s)
 {
@@ -282,7 +284,7 @@ static bool is_concerned(const struct state *state, const struct ulid *node,
     bool values =
         bytes_equal_str(i->reason, "restarts with new endpoints") && uses_endpoints(state, i);
     arena_deinit(&mem);
-    /* The service's removal is on its way: what hangs on it is gone already. */
+    /* The service is being removed: its specification's deletion has already arrived. */
     bool removed = spec_of(state, &i->service, &s->spec) == NULL;
     return alias || left || values || removed || i->given_up || moves_away(state, node, i) ||
            s->desired != DESIRED_RUNNING || !ulid_equal(&i->spec, &s->spec) ||

@@ -22,7 +22,7 @@ struct site {
     uint32_t index;
     char name[16];
     char host[24];
-    char uris[3 * NET_WAYS][48]; /* by way, then role */
+    char uris[3 * NET_WAYS][48]; /* by transport, then role */
     struct ulid node;
     struct sign_pair sign;
     struct curve_pair curve;
@@ -33,13 +33,13 @@ struct site {
     struct sim_procs *procs;
     struct peer *peer;
     uint32_t run;
-    struct ulid boot; /* of the run */
+    struct ulid boot; /* boot id of the current run */
     bool paused;
     kith_time paused_until_us;
-    kith_time mono_offset_us; /* of this boot of the host */
+    kith_time mono_offset_us; /* chosen at each start of the daemon */
     kith_time wall_offset_us;
-    int64_t drift_ppm;   /* how much faster its monotonic clocks go */
-    kith_time booted_us; /* the host, not its daemon */
+    int64_t drift_ppm;   /* rate error of its monotonic clocks */
+    kith_time booted_us; /* boot time of the host, not of its daemon */
     kith_time wake_us;   /* the earliest SIM_WAKE that is scheduled */
     kith_time sampled_us;
 };
@@ -64,19 +64,19 @@ void site_step_clock(struct site *s, kith_time by_us)
     s->wall_offset_us += by_us;
 }
 
-/* What a clock of this host counts in so long. */
+/* Converts a simulated duration to the duration on this host's drifting clock. */
 static kith_time counted(const struct site *s, kith_time us)
 {
     return us + us * s->drift_ppm / MILLION;
 }
 
-/* When it has counted so long, or a moment later. */
+/* The inverse of apply_drift(), rounded up slightly. */
 static kith_time until_counted(const struct site *s, kith_time us)
 {
     return s->drift_ppm ? us - us * s->drift_ppm / (MILLION + s->drift_ppm) + 2 : us;
 }
 
-/* The monotonic clock that its daemon reads, and when that shows a time. */
+/* Convert between simulated time and the daemon's monotonic clock. */
 static kith_time site_now(const struct site *s, kith_time now_us)
 {
     return counted(s, now_us) + s->mono_offset_us;
@@ -87,7 +87,7 @@ static kith_time site_when(const struct site *s, kith_time at_us)
     return until_counted(s, at_us - s->mono_offset_us);
 }
 
-/* The same of the clock that counts from when the host booted. Not from zero: that is no time in an event. */
+/* The same for the host's boot-time clock. It starts at one second, because 0 means no time in an event. */
 static kith_time site_since_boot(const struct site *s, kith_time now_us)
 {
     return counted(s, now_us - s->booted_us) + KITH_SEC;
@@ -98,7 +98,7 @@ static kith_time site_when_since_boot(const struct site *s, kith_time boot_us)
     return s->booted_us + until_counted(s, boot_us - KITH_SEC);
 }
 
-/* ---- the start of the daemon ---- */
+/* ---- daemon start ---- */
 
 static void site_make_token(struct site *s)
 {
@@ -161,7 +161,7 @@ static void site_make_start(struct site *s, struct event *ret, struct start_list
     }
 }
 
-/* All that everybody knows in a world that begins warm, but its own row, which the host is about to write. */
+/* Loads the initial rows of a warm world, except this host's own row, which it is about to write. */
 static void site_load_base(struct site *s, struct event_start *ret, struct arena *mem)
 {
     const struct disk_base *base = s->w->base;
@@ -202,7 +202,7 @@ void site_foresee(struct site *s, struct buf *ret_key, struct buf *ret_value)
 
 /* ---- reachability ---- */
 
-/* Of its services. */
+/* The address of the host's services. */
 static const char *site_addr(const struct site *s)
 {
     return s->host;
@@ -225,7 +225,7 @@ static uint32_t host_at(const struct site_world *w, struct bytes addr)
     return i;
 }
 
-/* Whether a host's daemon sees another port: EVENT_CHECKED comes later, or at the time-out. */
+/* Simulates a TCP probe of a port on another host. EVENT_CHECKED follows after a round trip, or at the timeout. */
 static void reach_port(struct site_world *w, uint32_t from, const struct effect_check *check,
                        uint32_t run, kith_time now_us)
 {
@@ -250,9 +250,9 @@ static void reach_port(struct site_world *w, uint32_t from, const struct effect_
     sim_queue_add(w->queue, &item);
 }
 
-/* ---- behaviour ---- */
+/* ---- lifecycle, events and effects ---- */
 
-/* What a host has when it is new. */
+/* Gives a new host its identity, disk, process table, clocks and join token. */
 static void furnish(struct site *s)
 {
     struct site_world *w = s->w;
@@ -378,7 +378,7 @@ void site_power(struct site *s, bool on)
     net_host(s->w->net, s->index)->power = on;
 }
 
-/* Of nearly all effects the frame is what they are about, and most of what they say. */
+/* Most effects carry a frame, so hash those directly instead of encoding the effect. */
 static uint64_t hash_of_effect(const struct effect *e)
 {
     struct buf bytes = {0};
@@ -464,7 +464,7 @@ static void execute_start(struct site *s, const struct effect_start *e, kith_tim
 static void execute_move(struct site *s, const struct effect_move_data *e, kith_time now_us)
 {
     uint32_t from = 0;
-    /* A pass takes an earlier copy out of the slot's directory, as lineage_reuse() does. */
+    /* A pass first removes an earlier copy from the slot's directory, as lineage_reuse() does. */
     if (e->pass != DATA_PASS_PROBE && e->pass != DATA_PASS_GIVE_UP)
         sim_data_dirs_remove(s->w->folders, s->index, e);
     if (e->pass == DATA_PASS_REMOVE)
@@ -506,7 +506,7 @@ static void execute_check(struct site *s, const struct effect_check *e, kith_tim
 
 static void execute_signal(struct site *s, const struct effect_signal *e, kith_time now_us)
 {
-    if (!s->w->churn) /* its operator ends healthy instances on purpose */
+    if (!s->w->churn) /* the churn operator stops healthy instances on purpose */
         disturb_check(s->w, s->index, e, now_us);
     sim_procs_signal(s->procs, e, now_us);
 }
@@ -533,7 +533,7 @@ static void execute_on_process(struct site *s, const struct effect *e, kith_time
         sim_procs_clean(s->procs, &e->clean);
 }
 
-/* Executes one effect. True: the daemon is gone. */
+/* Returns true if the daemon has exited. */
 static bool execute(struct site *s, const struct effect *e, kith_time now_us)
 {
     switch (e->kind) {
@@ -569,34 +569,34 @@ static bool execute(struct site *s, const struct effect *e, kith_time now_us)
     case EFFECT_MOVE_DATA:
         execute_move(s, &e->move_data, now_us);
         break;
-    case EFFECT_READ_ZONE: /* jobs here go by UTC */
+    case EFFECT_READ_ZONE: /* simulated jobs use UTC */
     case EFFECT_BACKUP:
     case EFFECT_COUNT:
         answer_now(s, e->kind == EFFECT_BACKUP ? SIM_BACKED_UP : SIM_COUNTED, now_us);
         break;
     case EFFECT_EXIT:
         return exit_daemon(s, e->again, now_us);
-    case EFFECT_EXPORT: /* nobody reads it there */
+    case EFFECT_EXPORT: /* only counted */
         s->w->counts->n[FAULT_REJOIN]++;
         break;
     case EFFECT_NOTIFY:
         sim_alerts_told(s->w, s->index, s->run, &e->notify, now_us);
         break;
-    case EFFECT_REMEDIATE: /* there are neither hooks nor logs, */
-    case EFFECT_ADMIT:     /* the virtual PUB lets everybody in */
-    case EFFECT_METRICS:   /* nor keeps anybody a history */
-    case EFFECT_FILES:     /* nobody reads any, */
-    case EFFECT_SIZE:      /* or writes */
+    case EFFECT_REMEDIATE: /* no hooks or logs */
+    case EFFECT_ADMIT:     /* the virtual PUB socket admits every peer */
+    case EFFECT_METRICS:   /* no metrics history */
+    case EFFECT_FILES:     /* simulated processes read no files */
+    case EFFECT_SIZE:      /* simulated processes write no data */
     case EFFECT_LOG_SOURCE:
     case EFFECT_READ_HISTORY:
     case EFFECT_AUDIT:
     case EFFECT_EXEC:
-    case EFFECT_LOOKUP: /* no applications there */
+    case EFFECT_LOOKUP: /* no local applications */
     case EFFECT_MESH_TRUST:
     case EFFECT_DISCARD:     /* simulated processes have no writable layer */
     case EFFECT_IMAGES:      /* simulated services have no images */
-    case EFFECT_DATA_BACKUP: /* nor backups */
-    case EFFECT_BLOB:        /* simulated clients upload none */
+    case EFFECT_DATA_BACKUP: /* simulated services have no backups */
+    case EFFECT_BLOB:        /* simulated clients upload no blobs */
     case EFFECT_NETWORK:
     case EFFECT_MESH_RELAY:
     case EFFECT_INGRESS:
@@ -605,8 +605,8 @@ static bool execute(struct site *s, const struct effect *e, kith_time now_us)
     case EFFECT_TELEMETRY:
     case EFFECT_PUSH_METRICS:
     case EFFECT_KEYS:
-    case EFFECT_STREAM:  /* what goes over one is not played */
-    case EFFECT_GATEWAY: /* hosts listen there, too */
+    case EFFECT_STREAM:  /* stream contents are not simulated */
+    case EFFECT_GATEWAY: /* virtual hosts need no extra listener */
     case EFFECT_LOG:
         break;
     }
@@ -650,7 +650,7 @@ static void trace_step(struct site *s, const struct event *event, kith_time now_
     }
 }
 
-/* The host is measured about once a second, as the shell does it: when the daemon is awake anyway. */
+/* Samples the host about once a second. Like kithd, it does so only when the daemon is awake anyway. */
 static void sample(struct site *s, kith_time now_us)
 {
     struct event event = {.kind = EVENT_SAMPLE};

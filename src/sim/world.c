@@ -14,7 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* An honest run takes far fewer; more means two hosts answer each other forever. */
+/* A correct run takes far fewer steps. More indicates a message loop between hosts. */
 #define STEPS_PER_PEER_SECOND_MAX 20000
 #define FORGET_AFTER              (10 * KITH_SEC)
 #define LOOK_EVERY                (250 * KITH_MS)
@@ -42,7 +42,7 @@ static void at(struct world *w, enum sim_kind kind, uint32_t host, kith_time at_
     sim_queue_add(&w->queue, &item);
 }
 
-/* Numbered from 1 in item.a: what a scenario says; 0: what the seed draws. */
+/* item.a is the 1-based index of a scenario entry. 0 means a random action. */
 static void at_number(struct world *w, enum sim_kind kind, uint64_t number, kith_time at_us)
 {
     struct sim_item item = {.at_us = at_us, .kind = kind, .a = number};
@@ -94,7 +94,7 @@ static int by_key(const void *a, const void *b)
                          ((const struct disk_record *)b)->key);
 }
 
-/* Everybody's member row, which everybody starts with. */
+/* Builds the member rows of all hosts, with which every host of a warm world starts. */
 static void foresee(struct world *w)
 {
     struct site_world *c = &w->common;
@@ -166,7 +166,7 @@ static void setup(struct world *w, const struct world_options *o)
     make_sites(w, o);
     if (c->warm)
         foresee(w);
-    sim_queue_add(&w->queue, &mark); /* the last of the cold ones has started */
+    sim_queue_add(&w->queue, &mark); /* by then, all hosts of a cold start have booted */
     w->load = sim_load_new(c, o->faults == PLAN_ALL && !o->scenario && !o->race);
     if (o->jobs) {
         c->jobs = sim_jobs_new();
@@ -290,7 +290,7 @@ static void look(struct world *w, kith_time now_us)
     }
 }
 
-/* What concerns a daemon. Those of an earlier run are stale, those of a paused one wait. */
+/* Turns an item into an event for a daemon. Items of an earlier run are dropped. */
 static void for_site(struct world *w, const struct sim_item *item)
 {
     struct site *s = w->common.sites[item->host];
@@ -348,7 +348,7 @@ static void network(struct world *w, const struct sim_item *item)
         site_frame(w->common.sites[arrival.host], &arrival, item->data, item->at_us);
 }
 
-/* A daemon that stands still hears what happened when it goes on. */
+/* Requeues an item for a paused daemon until it resumes. Returns true if it did. */
 static bool put_off(struct world *w, const struct sim_item *item)
 {
     kith_time until;

@@ -17,40 +17,40 @@
 #include "sim/race.h"
 #include "sim/sim_load.h"
 
-/* A scenario's service file, read. */
+/* A parsed service file of a scenario. */
 struct world_apply {
     kith_time at_us;
     const struct service_spec *specs;
     uint32_t specs_n;
 };
 
-/* What runs on the hosts. */
+/* The membership implementation that the hosts run. */
 enum world_rival {
     WORLD_KITH,
-    WORLD_SWIM,      /* sim/baseline/swim.h, to compare with */
+    WORLD_SWIM,      /* the baseline in sim/baseline/swim.h */
     WORLD_LIFEGUARD, /* the same with Lifeguard */
 };
 
 struct world_options {
     enum world_rival rival;
-    bool datagrams; /* the rival's frames are lost one by one instead of being held up */
+    bool datagrams; /* packet loss drops the baseline's frames instead of delaying them */
     uint32_t peers; /* 1 .. WORLD_PEERS_MAX */
     uint64_t seed;
-    kith_time until_us; /* when faults end and healing begins */
-    bool calm;          /* no random faults */
-    bool race;          /* clients race for a key and a lock, see race.h */
-    bool jobs;          /* the operator applies jobs, see sim_jobs.h, and changes nothing later */
-    bool leases;        /* the operator's services have each a `partition`, see sim_leases.h */
-    bool moves;         /* with PLAN_CHURN: see churn.h */
-    bool replaces; /* with PLAN_CUTS some hosts are gone for good, and others come in their place */
-    uint32_t counters;     /* only so many, and they count; 0: as `race` says */
-    enum plan_kind faults; /* random ones; with PLAN_CUTS the operator changes nothing later */
-    const struct scenario *scenario;   /* instead of random faults; NULL */
-    const struct world_apply *applies; /* instead of the operator's own services and changes */
+    kith_time until_us;    /* when faults end and healing begins */
+    bool calm;             /* no random faults */
+    bool race;             /* clients race for a key and a lock, see race.h */
+    bool jobs;             /* the operator applies jobs once (sim_jobs.h) */
+    bool leases;           /* the operator's services get `partition` modes (sim_leases.h) */
+    bool moves;            /* with PLAN_CHURN: see churn.h */
+    bool replaces;         /* with PLAN_PARTITIONS, some hosts are permanently replaced */
+    uint32_t counters;     /* if not 0, this many clients only increment a key (race.h) */
+    enum plan_kind faults; /* random faults; with PLAN_PARTITIONS the operator applies only once */
+    const struct scenario *scenario;   /* replaces the random faults; may be NULL */
+    const struct world_apply *applies; /* replace the operator's own services and changes */
     size_t applies_n;
-    const struct net_map *map; /* how far hosts are from each other; NULL: drawn */
-    size_t (*heap)(void);      /* what is allocated; NULL */
-    struct buf *trace;         /* filled with every step as text; NULL */
+    const struct net_map *map; /* latencies between hosts; NULL to generate them */
+    size_t (*heap)(void);      /* returns the allocated bytes; may be NULL */
+    struct buf *trace;         /* receives every step as text; may be NULL */
 };
 
 #define WORLD_PEERS_MAX 10000
@@ -59,20 +59,19 @@ struct world_options {
 
 struct world_result {
     bool converged;
-    bool not_asked;         /* the scenario ends before: converge: off */
-    char *why;              /* not converged: what is still wrong, mem_free() */
-    kith_time converged_us; /* after healing */
+    bool not_asked;         /* the scenario has `converge: off` */
+    char *why;              /* the reason if not converged; owned */
+    kith_time converged_us; /* time from healing to convergence */
     kith_time virtual_us;
     uint64_t steps, hash;
-    size_t
-        heap_bytes; /* allocated when faults ended; not part of what a seed gives. 0: not asked, or a rival */
+    size_t heap_bytes; /* allocated when faults ended, or 0 if not measured; not deterministic */
     uint64_t requests, refused, acknowledged;
-    uint64_t runs;           /* of jobs */
-    struct race_counts race; /* zero without one */
+    uint64_t runs;           /* job runs */
+    struct race_counts race; /* zero if no clients raced */
     char *violations[CHECK_VIOLATIONS_MAX];
     size_t violations_n;
     struct fault_counts faults;
-    struct measure_result measured; /* until faults end */
+    struct measure_result measured; /* covers the time until faults end */
 };
 
 void world_run(const struct world_options *options, struct world_result *ret);

@@ -2,7 +2,7 @@
 
 #include "lib/base/ascii.h"
 
-/* A year begins in March here, so that a leap day is its last; 400 of them always have as many days. */
+/* Years start in March here, so that a leap day is the last day. An era of 400 years always has ERA_DAYS days. */
 #define ERA_DAYS 146097
 #define TO_1970  719468
 
@@ -51,7 +51,7 @@ void civil_print(struct buf *out, int64_t ms)
                date.day, of_day / 3600, of_day / 60 % 60, of_day % 60);
 }
 
-/* So many digits, and the character behind them unless it is 0. */
+/* Reads exactly `digits` digits, then the character `end` unless it is 0. */
 static bool read_part(struct bytes t, size_t *at, size_t digits, char end, int64_t *ret)
 {
     *ret = 0;
@@ -65,7 +65,7 @@ static bool read_part(struct bytes t, size_t *at, size_t digits, char end, int64
     return *at < t.len && (t.data[(*at)++] | 0x20) == (end | 0x20);
 }
 
-/* Z, +01:00, or nothing, which is UTC too. */
+/* Accepts Z, an offset such as +01:00, or nothing, which means UTC. */
 static bool read_zone(struct bytes t, size_t at, int64_t *ret_min)
 {
     int64_t h, m;

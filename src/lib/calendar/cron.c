@@ -4,13 +4,14 @@
 #include "lib/calendar/civil.h"
 
 #define EVERY_HOUR 0xffffffu
-/* 29 February can be eight years away, around a century. */
+/* The next 29 February can be eight years away at the turn of a century. */
 #define DAYS_MAX (9 * 366)
 
-/* ---- text ---- */
+/* ---- parsing ---- */
 
 struct field {
-    const char *what, *names; /* names of three letters each, from `low` on */
+    /* The error message; concatenated three-letter names, starting at `low`. */
+    const char *what, *names;
     uint32_t low, high;
 };
 
@@ -29,7 +30,7 @@ static bool is_blank(uint8_t c)
     return c == ' ' || c == '\t';
 }
 
-/* The next word; false: there is none. */
+/* Consumes the next word. Returns false if there is none. */
 static bool take_word(struct bytes *rest, struct bytes *ret)
 {
     while (rest->len && is_blank(rest->data[0]))
@@ -57,7 +58,7 @@ static bool is_name(const char *name, struct bytes text)
            (text.data[2] | 0x20) == name[2];
 }
 
-/* False: it is no number, and no name of this field. */
+/* Consumes a number or one of the field's names. Returns false if there is neither. */
 static bool take_value(struct bytes *rest, const struct field *f, uint32_t *ret)
 {
     size_t n = 0;
@@ -75,7 +76,7 @@ static bool take_value(struct bytes *rest, const struct field *f, uint32_t *ret)
     return n > 0;
 }
 
-/* `*`, `5`, `1-5`, each with a step such as `/2`. */
+/* Consumes `*`, `5` or `1-5`, with an optional step such as `/2`. */
 static bool take_range(struct bytes *rest, const struct field *f, uint64_t *bits)
 {
     uint32_t from = f->low, to = f->high, step = 1;
@@ -155,7 +156,7 @@ const char *cron_parse(struct cron *ret, struct bytes text)
                : NULL;
 }
 
-/* ---- times ---- */
+/* ---- evaluation ---- */
 
 static bool matches_day(const struct cron *c, int64_t day)
 {
@@ -167,7 +168,7 @@ static bool matches_day(const struct cron *c, int64_t day)
     return c->any_day || c->any_weekday ? in_month && in_week : in_month || in_week;
 }
 
-/* The first of the minutes of a day from this one on; 1440: none. */
+/* Returns the first matching minute of the day at or after `minute`, or 1440 if there is none. */
 static uint32_t minute_from(const struct cron *c, uint32_t minute)
 {
     while (minute < 1440 && !((c->hours >> minute / 60 & 1) && (c->minutes >> minute % 60 & 1)))
@@ -175,7 +176,7 @@ static uint32_t minute_from(const struct cron *c, uint32_t minute)
     return minute;
 }
 
-/* The first local time from this one on that the line names; INT64_MAX: none. */
+/* Returns the first matching local time at or after `local_s`, or INT64_MAX. */
 static int64_t named_from(const struct cron *c, int64_t local_s)
 {
     int64_t minutes = -civil_floor(-local_s, 60), day = civil_floor(minutes, 1440);
@@ -188,7 +189,7 @@ static int64_t named_from(const struct cron *c, int64_t local_s)
     return INT64_MAX;
 }
 
-/* Whatever clocks do, each time that they show it. */
+/* Returns the next instant at which the local clock shows a matching time, including repeated times. */
 static int64_t next_elapsed(const struct cron *c, const struct tz *z, int64_t from_s)
 {
     for (;;) {
@@ -208,6 +209,7 @@ int64_t cron_next(const struct cron *c, const struct tz *z, int64_t after_s)
     int64_t local_s = named_from(c, after_s + tz_span(z, after_s).offset_s);
 
     while (local_s != INT64_MAX && tz_instant(z, local_s) <= after_s)
-        local_s = named_from(c, local_s + 60); /* it was then, or is shown a second time */
+        /* Already past, or the second occurrence of a repeated time. */
+        local_s = named_from(c, local_s + 60);
     return local_s == INT64_MAX ? INT64_MAX : tz_instant(z, local_s);
 }

@@ -12,16 +12,17 @@
  */
 #include "lib/calendar/tz.h"
 
-struct cron { /* bits; a day of the week from 0, Sunday */
+struct cron { /* bit masks; weekday 0 is Sunday */
     uint64_t minutes;
     uint32_t hours, days, months, weekdays;
     bool any_day, any_weekday;
 };
 
-/* NULL, or what is wrong with it: static text. */
+/* Returns NULL on success, or a static error message. */
 const char *cron_parse(struct cron *ret, struct bytes text);
 
-/* The first time after this one, in seconds since 1970; INT64_MAX: none in nine years. */
+/* Returns the first due time after `after_s`, in seconds since 1970, or INT64_MAX if there is none within nine
+ * years. */
 int64_t cron_next(const struct cron *c, const struct tz *z, int64_t after_s);
 
 #endif

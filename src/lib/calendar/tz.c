@@ -8,16 +8,17 @@
 #include <string.h>
 
 #define HEADER_LEN 44u
-#define TYPE_LEN   6u /* of a kind of local time: its offset, whether it is summer time, its name */
+#define TYPE_LEN   6u /* a local time type record: offset, DST flag, name index */
 
 struct change {
     int64_t at_s;
-    int32_t offset_s; /* from then on */
+    int32_t offset_s; /* applies from at_s on */
 };
 
 struct tz {
-    int32_t first_s; /* before all changes */
-    bool has_rule;   /* behind them; else the last one stays */
+    int32_t first_s; /* offset before the first transition */
+    /* `rule` applies after the last transition; otherwise that transition's offset does. */
+    bool has_rule;
     struct tz_rule rule;
     uint32_t changes_n;
     struct change changes[];
@@ -35,7 +36,7 @@ bool tz_is_name(struct bytes name)
     return name.len > 0;
 }
 
-/* ---- the file ---- */
+/* ---- parsing ---- */
 
 struct header {
     uint8_t version;
@@ -51,7 +52,7 @@ static uint64_t big_endian(const uint8_t *at, size_t len)
     return n;
 }
 
-/* False: it is none, or speaks of more than there can be. */
+/* Returns false if the header is malformed or has an implausible count. */
 static bool read_header(struct header *ret, struct bytes file)
 {
     uint32_t *const counts[] = {&ret->utc,     &ret->standard, &ret->leaps,
@@ -68,7 +69,7 @@ static bool read_header(struct header *ret, struct bytes file)
     return true;
 }
 
-/* Bytes behind the header, where times have so many. */
+/* Returns the size of the data block after the header, for timestamps of `time_len` bytes. */
 static size_t block_len(const struct header *h, size_t time_len)
 {
     return h->changes * (time_len + 1) + h->types * TYPE_LEN + h->letters +
@@ -105,7 +106,7 @@ static bool read_changes(struct tz *z, const struct header *h, const uint8_t *at
     return true;
 }
 
-/* Between two line feeds; empty: nothing is known. */
+/* Reads the footer: a rule between two line feeds, which may be empty. */
 static bool read_rule(struct tz *z, struct bytes footer)
 {
     const uint8_t *end = footer.len > 1 && footer.data[0] == '\n'
@@ -126,7 +127,7 @@ struct tz *tz_new(struct bytes file)
 
     if (file.len > TZ_FILE_MAX || !read_header(&h, file) || h.version < '2')
         return NULL;
-    file = without(file, HEADER_LEN + block_len(&h, 4)); /* of version 1, up to 2038 */
+    file = without(file, HEADER_LEN + block_len(&h, 4)); /* skip the 32-bit data of version 1 */
     if (!read_header(&h, file) || !h.types)
         return NULL;
     struct bytes block = without(file, HEADER_LEN), footer = without(block, block_len(&h, 8));
@@ -147,9 +148,9 @@ void tz_free(struct tz *z)
     mem_free(z);
 }
 
-/* ---- times ---- */
+/* ---- queries ---- */
 
-/* How many changes were until then. */
+/* Counts the transitions at or before `at_s`. */
 static uint32_t changes_until(const struct tz *z, int64_t at_s)
 {
     uint32_t low = 0, high = z->changes_n;
@@ -186,7 +187,7 @@ struct tz_span tz_span(const struct tz *z, int64_t at_s)
 
 int64_t tz_instant(const struct tz *z, int64_t local_s)
 {
-    /* No clock is farther from UTC than a day, and none was ever put on by more. */
+    /* No zone is more than a day from UTC, and no transition has moved clocks by more than a day. */
     struct tz_span span = tz_span(z, local_s - 2 * CIVIL_DAY);
 
     while (span.until_s != INT64_MAX && local_s - span.offset_s >= span.until_s)

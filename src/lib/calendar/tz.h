@@ -8,14 +8,15 @@
  */
 #include "lib/base/bytes.h"
 
-#define TZ_FILE_MAX 65536u /* bytes; the longest have 4,000 */
+#define TZ_FILE_MAX 65536u /* bytes; the largest real files have about 4,000 */
 
 struct tz;
 
-/* Such as Europe/Berlin or Etc/GMT+3: the name of a file of tzdata, and of nothing that is elsewhere. */
+/* Returns whether `name` has the form of a zone name, such as Europe/Berlin or Etc/GMT+3. Such a name cannot escape
+ * the tzdata directory. */
 bool tz_is_name(struct bytes name);
 
-/* NULL: that is no such file. */
+/* Returns NULL if `file` is not a valid TZif file. */
 struct tz *tz_new(struct bytes file);
 void tz_free(struct tz *z);
 
@@ -26,7 +27,8 @@ struct tz_span { /* from <= time < until */
 
 struct tz_span tz_span(const struct tz *z, int64_t at_s);
 
-/* When clocks first show a local time. One that is left out when they are put forward: that very moment. */
+/* Returns the first instant at which clocks show a local time. For a time that is skipped when clocks go forward,
+ * returns the instant of that transition. */
 int64_t tz_instant(const struct tz *z, int64_t local_s);
 
 #endif

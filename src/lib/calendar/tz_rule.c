@@ -5,7 +5,7 @@
 
 #define HOURS_MAX 167
 
-/* ---- text ---- */
+/* ---- parsing ---- */
 
 struct reader {
     struct bytes rest;
@@ -43,7 +43,7 @@ static uint32_t read_number(struct reader *r, uint32_t max)
     return n;
 }
 
-/* "CET", or in angle brackets with digits and signs; nobody needs it. */
+/* Skips a zone abbreviation, such as CET or <+03>. */
 static void skip_name(struct reader *r)
 {
     bool quoted = take(r, '<');
@@ -114,14 +114,14 @@ bool tz_rule_parse(struct tz_rule *ret, struct bytes text)
     return !r.bad && !r.rest.len;
 }
 
-/* ---- times ---- */
+/* ---- evaluation ---- */
 
 static bool is_leap(int64_t year)
 {
     return civil_days((struct civil){year, 3, 1}) - civil_days((struct civil){year, 2, 28}) == 2;
 }
 
-/* The day of a year, as the rule has it. */
+/* Returns the day of the transition in `year`, in days since 1970. */
 static int64_t day_of(const struct tz_change *c, int64_t year)
 {
     int64_t first = civil_days((struct civil){year, c->kind == 'M' ? c->month : 1, 1});
@@ -132,12 +132,12 @@ static int64_t day_of(const struct tz_change *c, int64_t year)
         return first + c->day - 1 + (c->day >= 60 && is_leap(year));
     int64_t day = first + (c->day + 7 - civil_weekday(first)) % 7 + 7 * (c->week - 1);
 
-    while (civil_of(day).month != c->month) /* the fifth is the last */
+    while (civil_of(day).month != c->month) /* week 5 means the last week */
         day -= 7;
     return day;
 }
 
-/* At `at_s` clocks change to this offset. */
+/* Narrows the span around `now_s` by a transition to `offset_s` at `at_s`. */
 static void consider(struct tz_span *span, int64_t now_s, int64_t at_s, int32_t offset_s)
 {
     if (at_s > now_s && at_s < span->until_s)

@@ -7,17 +7,18 @@
 #include "lib/calendar/tz.h"
 
 struct tz_change {
-    char kind; /* 'M': weekday of a week; 'J': day, 29 February never counted; 'D': day from 0 */
-    uint32_t month, week, day; /* a weekday for 'M' */
+    /* 'M': month, week and weekday; 'J': 1-based day without 29 February; 'D': 0-based day. */
+    char kind;
+    uint32_t month, week, day; /* for 'M', `day` is a weekday */
     int32_t time_s;
 };
 
 struct tz_rule {
-    int32_t offset_s, summer_s; /* equal: there is no summer time */
+    int32_t offset_s, summer_s; /* standard and daylight saving offsets; equal if there is no DST */
     struct tz_change begin, end;
 };
 
-/* False: it is not one. */
+/* Returns false if the rule is malformed. */
 bool tz_rule_parse(struct tz_rule *ret, struct bytes text);
 struct tz_span tz_rule_span(const struct tz_rule *r, int64_t at_s);
 

@@ -8,16 +8,16 @@
 
 /* ---- components ---- */
 
-struct frame { /* a call of the recursive form: where it stands in the node's edges */
+struct frame { /* an explicit stack frame, in place of recursion */
     struct node *node;
     struct edge *next;
 };
 
-/* What Tarjan keeps for each node, by node->index. */
+/* The per-node state of Tarjan's algorithm, indexed by node->index. */
 struct visit {
-    uint32_t number;    /* order of discovery; NONE: not yet */
-    uint32_t low;       /* lowest number that is reached and still open */
-    uint32_t component; /* NONE: open */
+    uint32_t number;    /* discovery order; NONE if not visited */
+    uint32_t low;       /* lowlink: the lowest reachable number that is still on the stack */
+    uint32_t component; /* NONE until assigned */
 };
 
 struct tarjan {
@@ -25,7 +25,7 @@ struct tarjan {
     struct visit *visits;
     struct frame *frames;
     size_t depth;
-    struct node **open; /* discovered, in no component yet */
+    struct node **open; /* Tarjan's stack: visited nodes without a component */
     size_t open_count;
     uint32_t next_number;
     struct graph_component *components;
@@ -51,7 +51,7 @@ static int compare_ulid(const void *a, const void *b)
     return ulid_compare(a, b);
 }
 
-/* Components are closed after all those they depend on, whose levels are therefore known. */
+/* A component is completed after all components that it depends on, so their levels are known. */
 static uint32_t component_level(struct tarjan *t, struct node **members, size_t count)
 {
     uint32_t level = 0;
@@ -68,7 +68,7 @@ static uint32_t component_level(struct tarjan *t, struct node **members, size_t 
     return level;
 }
 
-/* Everything opened since `root` is one component. */
+/* Pops the stack down to `root`, as one component. */
 static void close_component(struct tarjan *t, const struct node *root)
 {
     size_t first = t->open_count;
@@ -97,7 +97,7 @@ static void lower(struct visit *visit, uint32_t number)
         visit->low = number;
 }
 
-/* Follows one edge of the innermost frame, or ends that frame. */
+/* Follows the next edge of the top frame, or pops the frame. */
 static void advance(struct tarjan *t)
 {
     struct frame *frame = &t->frames[t->depth - 1];
@@ -169,8 +169,8 @@ struct graph_components graph_components(const struct graph *g, struct arena *me
 
 /* ---- the path of a cycle ---- */
 
-/* Breadth first from `start`, neighbours by id: parents[i] is the node from which node i was first
- * reached. Ends early at `goal`: true. */
+/* Breadth-first search from `start`, visiting neighbours by id. parents[i] is the node from which node i was first
+ * reached. Returns true as soon as it reaches `goal`. */
 static bool search(struct node *start, const struct node *goal, struct node **parents,
                    struct node **queue)
 {

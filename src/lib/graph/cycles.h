@@ -7,8 +7,8 @@
 #include "lib/graph/graph.h"
 
 struct graph_component {
-    struct graph_ids members; /* by id; one, or all nodes of entangled cycles */
-    uint32_t level;           /* as in graph_query.h, of the graph in which components are nodes */
+    struct graph_ids members; /* sorted by id; a single node, or all nodes of overlapping cycles */
+    uint32_t level; /* as in graph_query.h, in the condensed graph whose nodes are the components */
 };
 
 struct graph_components {
@@ -21,8 +21,8 @@ struct graph_components {
 struct graph_components graph_components(const struct graph *g, struct arena *mem);
 
 /*
- * The cycle that an edge closes, or would close, with the active ones: from, to, ..., from again.
- * Of several the shortest, of equally short ones the lowest by id. Empty when there is none.
+ * Returns the cycle that an edge closes, or would close, with the active edges: from, to, ..., from. Picks the shortest
+ * cycle, and breaks ties by id. Empty if there is none.
  */
 struct graph_ids graph_cycle_path(const struct graph *g, const struct ulid *from,
                                   const struct ulid *to, struct arena *mem);

@@ -9,7 +9,8 @@
 
 struct graph_label {
     struct ulid id;
-    struct bytes text; /* UTF-8; quotes, backslashes and control characters are taken care of */
+    /* UTF-8; quotes and backslashes are escaped, and control characters become spaces. */
+    struct bytes text;
 };
 
 /* Nodes without a label are shown by their id; labels of unknown nodes are ignored. */

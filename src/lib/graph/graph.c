@@ -1,16 +1,18 @@
 /*
- * Settlement, and why it may be incremental. Settled means: going through the edges by rank, an
- * edge is active when it closes no cycle with the active ones before it. Call the active set A.
+ * Why settlement can be incremental. The graph is settled when, in rank order, each edge is active exactly if it closes
+ * no cycle with the active edges before it. Call the active set A.
  *
- * - A new edge that closes no cycle with all of A just joins: the edges held out before are still
- *   held out, since A only grew, and no active one closes a cycle, since A with it has none.
- * - A new edge that does close a cycle with A is either held out or displaces edges ranked after
- * it. Those before it are decided, those after it are settled again.
- * - When an active edge goes, no active one closes a cycle by that. The first edge that can change
- *   is the first held one ranked after it: from there on all are settled again.
+ * A new edge that closes no cycle with all of A simply joins A. Held edges stay held, since A only grew. Active edges
+ * stay active, since A is still acyclic.
  *
- * Settling again keeps the topological order, which dropping edges cannot break, so most edges go
- * back in without any search.
+ * A new edge that closes a cycle with A is either held out, or forces out edges ranked after it. Earlier edges are
+ * unaffected, and later ones are settled again.
+ *
+ * Removing an active edge creates no cycle. The first edge that can change is the first held edge ranked after it, and
+ * all edges from there on are settled again.
+ *
+ * Settling again keeps the topological order, which dropping edges cannot break, so most edges are reinserted without a
+ * search.
  */
 #include "lib/graph/graph.h"
 
@@ -49,7 +51,7 @@ void graph_free(struct graph *g)
 struct node *graph_find(const struct graph *g, const struct ulid *id)
 {
     struct node key = {.id = *id};
-    struct node_tree tree = g->nodes; /* a copy of the root: looking up needs it writable */
+    struct node_tree tree = g->nodes; /* a copy, because TREE_FIND needs a non-const head */
 
     return TREE_FIND(node_tree, &tree, &key);
 }
@@ -136,7 +138,7 @@ static struct edge *link_edge(struct graph *g, struct node *from, struct node *t
     return edge;
 }
 
-/* Takes the edge out and settles what it held out. */
+/* Removes the edge, and retries the held edges that it may have blocked. */
 static void drop_edge(struct graph *g, struct edge *edge)
 {
     struct edge *next = TREE_NEXT(rank_tree, &g->edges, edge);
@@ -204,7 +206,7 @@ int graph_set_edge(struct graph *g, const struct ulid *from, const struct ulid *
     else if (!has_room(g, a, b))
         return GRAPH_FULL;
     a = a ? a : add_node(g, from);
-    if (!b) /* which may be `from` */
+    if (!b) /* a self-loop must not add the node twice */
         b = ulid_equal(from, to) ? a : add_node(g, to);
     edge = link_edge(g, a, b, rank);
     enter(g, edge);
@@ -247,7 +249,7 @@ int graph_set_edges(struct graph *g, const struct ulid *from, const struct ulid 
         if (graph_set_edge(g, from, &to[i], rank) == GRAPH_FULL)
             return GRAPH_FULL;
     }
-    /* An edge set last may have displaced one set before it: look when all are in. */
+    /* A later edge may have forced out an earlier one, so check only after all are set. */
     TREE_FOREACH (edge, out_tree, &graph_find(g, from)->out) {
         if (edge->held)
             result = GRAPH_HELD;

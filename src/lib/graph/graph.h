@@ -23,14 +23,14 @@
 #include "lib/base/arena.h"
 #include "lib/base/ulid.h"
 
-/* Far more than a cluster has: a caller that adds without end is stopped before memory is. */
+/* Far above what a cluster needs. They stop a runaway caller before memory runs out. */
 #define GRAPH_MAX_NODES (UINT32_C(1) << 18)
 #define GRAPH_MAX_EDGES (UINT32_C(1) << 20)
 
 struct graph;
 
-/* Where an edge stands in the settlement: major, then minor, then id; at last from, then to. The
- * version is that of the row that states the edge, the id that row's ULID. */
+/* An edge's position in the settlement order: by major, minor and id, then by `from` and `to`. The version and the
+ * id are those of the row that declares the edge. */
 struct graph_rank {
     uint64_t major;
     uint64_t minor;
@@ -38,10 +38,10 @@ struct graph_rank {
 };
 
 struct graph_edge {
-    struct ulid from; /* depends on ... */
+    struct ulid from; /* depends on `to` */
     struct ulid to;
     struct graph_rank rank;
-    bool held; /* would close a cycle: not part of the graph that is acted on */
+    bool held; /* held out of the active graph, because it would close a cycle */
 };
 
 struct graph_ids {
@@ -59,10 +59,10 @@ enum { GRAPH_HELD = 1, GRAPH_FULL = 2, GRAPH_ABSENT = 3 };
 struct graph *graph_new(void);
 void graph_free(struct graph *g); /* NULL is allowed */
 
-/* 0, also when it is there already. GRAPH_FULL: nothing was added. */
+/* Returns 0, even if the node already exists, or GRAPH_FULL. */
 int graph_add_node(struct graph *g, const struct ulid *id);
 
-/* With all edges from it and to it. Unknown: nothing happens. */
+/* Also removes the node's edges. Does nothing for an unknown id. */
 void graph_remove_node(struct graph *g, const struct ulid *id);
 
 bool graph_has_node(const struct graph *g, const struct ulid *id);
@@ -70,9 +70,8 @@ size_t graph_node_count(const struct graph *g);
 struct graph_ids graph_nodes(const struct graph *g, struct arena *mem); /* by id */
 
 /*
- * States that `from` depends on `to`, adding the nodes that are missing. Between two nodes there is
- * one edge: stating it again with another rank replaces it.
- * 0: it is active. GRAPH_HELD: it is held out for now. GRAPH_FULL: nothing has changed.
+ * Declares that `from` depends on `to`, adding missing nodes. An existing edge with a different rank is replaced.
+ * Returns 0 if the edge is active, GRAPH_HELD if it is held out for now, or GRAPH_FULL if nothing was changed.
  */
 int graph_set_edge(struct graph *g, const struct ulid *from, const struct ulid *to,
                    struct graph_rank rank);
@@ -80,14 +79,14 @@ int graph_set_edge(struct graph *g, const struct ulid *from, const struct ulid *
 void graph_remove_edge(struct graph *g, const struct ulid *from, const struct ulid *to);
 
 /*
- * The edges from one node become these and no others, all with one rank: what one version of a
- * service's row says. The node is added when it is missing.
- * 0: all are active. GRAPH_HELD: at least one is held out. GRAPH_FULL: some were not added.
+ * Replaces all outgoing edges of a node with edges of one rank, as declared by one version of a service. Adds the node
+ * if it is missing. Returns 0 if all edges are active, GRAPH_HELD if any is held out, or GRAPH_FULL if some were not
+ * added.
  */
 int graph_set_edges(struct graph *g, const struct ulid *from, const struct ulid *to, size_t count,
                     struct graph_rank rank);
 
-/* 0: active. GRAPH_HELD: held out. GRAPH_ABSENT: there is no such edge. */
+/* Returns 0 for an active edge, GRAPH_HELD or GRAPH_ABSENT. */
 int graph_edge_state(const struct graph *g, const struct ulid *from, const struct ulid *to);
 
 size_t graph_edge_count(const struct graph *g); /* active and held */
@@ -95,7 +94,7 @@ size_t graph_held_count(const struct graph *g);
 struct graph_edges graph_edges(const struct graph *g, struct arena *mem);      /* by rank */
 struct graph_edges graph_held_edges(const struct graph *g, struct arena *mem); /* by rank */
 
-/* Grows whenever the answer to a question about this graph may have changed. */
+/* Returns a counter that increases whenever a query result may have changed. */
 uint64_t graph_changes(const struct graph *g);
 
 #endif

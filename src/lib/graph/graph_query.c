@@ -34,8 +34,8 @@ static uint32_t level_of(struct node *node)
     return level;
 }
 
-/* All nodes by level, then id, with node->level filled. By place, each comes after what it depends
- * on, so one pass finds the levels. */
+/* Returns all nodes sorted by level, then id, and sets node->level. In topological order each node follows its
+ * dependencies, so one pass computes the levels. */
 static struct node **nodes_by_level(const struct graph *g, struct arena *mem)
 {
     struct node **nodes = arena_array(mem, g->node_count, sizeof(*nodes));
@@ -90,11 +90,11 @@ struct graph_layers graph_layers(const struct graph *g, struct arena *mem)
     return (struct graph_layers){.layers = layers, .count = count};
 }
 
-/* ---- reach ---- */
+/* ---- reachability ---- */
 
 enum direction { DEPENDENCIES, DEPENDANTS };
 
-/* The direct neighbours, by id, appended to `list`, which has the room. */
+/* Writes the direct neighbours to `list`, sorted by id. `list` must be large enough. */
 static size_t neighbours(struct node *node, enum direction direction, struct node **list)
 {
     struct edge *edge;
@@ -130,7 +130,7 @@ static struct graph_ids direct(const struct graph *g, const struct ulid *id,
     return (struct graph_ids){.ids = ids, .count = count};
 }
 
-/* Sets node->index to 1 in all that is reached from `start`, to 0 elsewhere; `nodes` are all. */
+/* Sets node->index to 1 for the nodes reachable from `start`, and to 0 for the others. `nodes` lists all nodes. */
 static void mark_reached(struct node **nodes, size_t count, struct node *start,
                          enum direction direction, struct arena *mem)
 {
@@ -193,7 +193,7 @@ struct graph_ids graph_dependants(const struct graph *g, const struct ulid *id, 
     return direct(g, id, DEPENDANTS, mem);
 }
 
-/* ---- ends ---- */
+/* ---- roots and leaves ---- */
 
 static bool has_neighbour(struct node *node, enum direction direction)
 {

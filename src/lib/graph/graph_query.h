@@ -13,20 +13,20 @@
 #include "lib/graph/graph.h"
 
 struct graph_layers {
-    const struct graph_ids *layers; /* [0] depends on nothing; each by id */
+    const struct graph_ids *layers; /* layer 0 depends on nothing; each layer is sorted by id */
     size_t count;
 };
 
 struct graph_layers graph_layers(const struct graph *g, struct arena *mem);
 
-/* Everything after what it depends on; and exactly the other way round. */
+/* The start order lists each node after its dependencies. The stop order is its reverse. */
 struct graph_ids graph_start_order(const struct graph *g, struct arena *mem);
 struct graph_ids graph_stop_order(const struct graph *g, struct arena *mem);
 
-/* What depends on the node, directly or not: what its loss touches. In start order, without it. */
+/* Returns the node's transitive dependants, in start order, excluding the node. */
 struct graph_ids graph_impact(const struct graph *g, const struct ulid *id, struct arena *mem);
 
-/* What the node depends on, directly or not. In start order, without it. */
+/* Returns the node's transitive dependencies, in start order, excluding the node. */
 struct graph_ids graph_requirements(const struct graph *g, const struct ulid *id,
                                     struct arena *mem);
 
@@ -35,7 +35,7 @@ struct graph_ids graph_dependencies(const struct graph *g, const struct ulid *id
                                     struct arena *mem);
 struct graph_ids graph_dependants(const struct graph *g, const struct ulid *id, struct arena *mem);
 
-/* By id: nodes that nobody depends on, and nodes that depend on nothing. */
+/* Roots have no dependants, and leaves have no dependencies. Both lists are sorted by id. */
 struct graph_ids graph_roots(const struct graph *g, struct arena *mem);
 struct graph_ids graph_leaves(const struct graph *g, struct arena *mem);
 

@@ -30,10 +30,10 @@ struct node {
     TREE_ENTRY(node) by_id;
     struct out_tree out;
     struct in_tree in;
-    uint64_t place; /* in the topological order: above that of everything it depends on */
-    uint64_t mark;  /* visited in the walk of order.c that has this number */
-    uint32_t index; /* scratch of graph_query.c and cycles.c, set by each before use */
-    uint32_t level; /* likewise */
+    uint64_t place; /* in the topological order; greater than those of its dependencies */
+    uint64_t mark;  /* number of the last search of order.c that visited it */
+    uint32_t index; /* scratch space for graph_query.c and cycles.c */
+    uint32_t level; /* scratch space for graph_query.c */
 };
 
 TREE_HEAD(node_tree, node);
@@ -52,8 +52,8 @@ struct graph {
     size_t held_count;
     uint64_t changes;
     uint64_t last_place;
-    uint64_t mark;          /* of the current walk of order.c */
-    struct node_list later; /* scratch of order.c, kept for its memory */
+    uint64_t mark;          /* number of the current search of order.c */
+    struct node_list later; /* scratch space for order.c, kept to reuse the memory */
     struct node_list earlier;
     uint64_t *places;
     size_t places_cap;

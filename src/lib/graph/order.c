@@ -1,13 +1,12 @@
 /*
- * Every node has a place, and depends only on nodes in lower places. A new edge that agrees with
- * this costs nothing. Otherwise `from` stands below `to`, and only what lies between the two places
- * is touched:
+ * Every node has a position, and depends only on nodes at lower positions. A new edge that respects this order costs
+ * nothing. Otherwise `from` is below `to`, and only nodes between the two are visited.
  *
- *     later    what depends on `from`, up to the place of `to`; when `to` is among it, that is a
- * cycle earlier  what `to` depends on, down to the place of `from`
+ * The set `later` is `from` and its dependants, up to the position of `to`. If the search reaches `to`, the edge closes
+ * a cycle. The set `earlier` is `to` and its dependencies, down to the position of `from`.
  *
- * The places that the nodes of both sets hold are dealt out again among them: first to the earlier
- * ones, then to the later ones, either set in its old order.
+ * The positions of both sets are then reassigned among them: first to `earlier`, then to `later`, each in its old
+ * order.
  */
 #include "lib/graph/order.h"
 
@@ -32,7 +31,7 @@ static void visit(struct graph *g, struct node_list *list, struct node *node)
     push(list, node);
 }
 
-/* The list is its own work queue: what is found is appended, and looked at in turn. */
+/* Breadth-first search. The result list doubles as the queue. */
 static int find_later(struct graph *g, struct node *from, const struct node *to)
 {
     struct node_list *list = &g->later;
@@ -82,7 +81,7 @@ static void sort_by_place(struct node_list *list)
     qsort(list->items, list->count, sizeof(*list->items), compare_place);
 }
 
-/* Merges the places of both sorted lists, lowest first, into g->places. */
+/* Merges the positions of both sorted lists, lowest first, into g->positions. */
 static void collect_places(struct graph *g)
 {
     size_t count = g->later.count + g->earlier.count;

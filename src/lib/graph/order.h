@@ -11,11 +11,11 @@
 
 enum { ORDER_CYCLE = 1 };
 
-/* A new node needs nothing and nobody needs it: it goes last. */
+/* Appends a new node, which has no edges yet, to the order. */
 void order_add(struct graph *g, struct node *node);
 
-/* Makes room for `from` depends on `to`: 0. ORDER_CYCLE: `to` depends on `from` already, nothing
- * has changed. */
+/* Reorders nodes so that `from` can depend on `to`, and returns 0. Returns ORDER_CYCLE, changing nothing, if the
+ * edge would close a cycle. */
 int order_insert(struct graph *g, struct node *from, struct node *to);
 
 void order_deinit(struct graph *g);

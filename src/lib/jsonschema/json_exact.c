@@ -36,7 +36,7 @@ struct bytes json_exact_token(const json_t *value)
     return token_of(json_string_value(value));
 }
 
-/* The code unit of the \uXXXX at this place; -1: there is none. */
+/* Returns the code unit of the \uXXXX escape at this offset, or -1. */
 static long code_unit_at(struct bytes token, size_t at)
 {
     char digits[5] = "";
@@ -52,7 +52,8 @@ static bool is_low_surrogate(long unit)
     return unit >= 0xdc00 && unit < 0xe000;
 }
 
-/* Decodes a quoted string, with U+FFFD for each escape that jansson cannot hold. NULL: it is invalid. */
+/* Decodes a quoted string, with U+FFFD for each escape that jansson cannot hold. Returns NULL if the string is
+ * invalid. */
 static json_t *decode_string(struct bytes token, bool keep_nul, bool *ret_replaced)
 {
     struct buf text = {0};
@@ -110,7 +111,7 @@ static size_t take_all(struct reader *r, const char *of)
     return r->at - from;
 }
 
-/* Behind any white space. */
+/* Skips white space first. */
 static bool take_mark(struct reader *r, const char *mark)
 {
     (void)take_all(r, SPACE);
@@ -151,7 +152,7 @@ static json_t *read_number(struct reader *r)
     return errno ? verbatim(token) : json_integer(value);
 }
 
-/* Behind its opening quote. */
+/* Call after the opening quote. */
 static json_t *read_string(struct reader *r)
 {
     size_t from = r->at - 1;
@@ -203,7 +204,7 @@ static bool read_member(struct reader *r, json_t *object, unsigned depth)
     return value != NULL;
 }
 
-/* Behind its opening bracket. Takes over `all`, an empty array or object. */
+/* Call after the opening bracket. Takes ownership of `all`, an empty array or object. */
 /* NOLINTNEXTLINE(misc-no-recursion): JSON_EXACT_DEPTH_MAX at most */
 static json_t *read_items(struct reader *r, json_t *all, unsigned depth)
 {
@@ -278,7 +279,7 @@ static void write_scalar(struct buf *out, const json_t *value, size_t flags)
         json_dump_callback(value, append, out, flags | JSON_ENCODE_ANY);
 }
 
-/* What comes before item number `n`, or before the closing bracket with `n` 0. */
+/* Writes the separator before item number `n`. With `n` 0, it also precedes the closing bracket. */
 static void write_separator(struct buf *out, size_t n, size_t flags, unsigned depth)
 {
     size_t indent = flags & JSON_MAX_INDENT;
@@ -295,7 +296,7 @@ static int compare_names(const void *a, const void *b)
     return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
-/* On the heap. */
+/* The caller frees the array. */
 static const char **names_of(const json_t *object, bool sorted)
 {
     const char **names = mem_alloc((json_object_size(object) + 1) * sizeof(*names)), *name;
@@ -370,7 +371,7 @@ void json_exact_write(struct buf *out, const json_t *value, size_t flags)
 
 /* ---- approximating ---- */
 
-/* `token` has a NUL behind it. */
+/* `token` must be followed by a NUL. */
 static json_t *approximate_token(struct bytes token, bool keep_nul)
 {
     bool replaced;

@@ -14,8 +14,8 @@
 
 #define JSON_EXACT_DEPTH_MAX 2048 /* as in jansson */
 
-/* Any value. `flags`: JSON_REJECT_DUPLICATES or 0, with which the last member of a name counts. NULL: the text is not
- * JSON or is nested too deeply, and `error`, unless NULL, has `text` and `position`. */
+/* Parses any JSON value. `flags` is JSON_REJECT_DUPLICATES, or 0 to let the last duplicate win. Returns NULL if the
+ * text is malformed or nested too deeply, and sets `text` and `position` of `error`, which may be NULL. */
 json_t *json_exact_read(struct bytes text, size_t flags, json_error_t *error);
 
 /* Appends any value. `flags` as for json_dumps(): JSON_INDENT, JSON_COMPACT, JSON_SORT_KEYS and JSON_REAL_PRECISION. */

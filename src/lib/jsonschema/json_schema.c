@@ -1,4 +1,4 @@
-/* From text to nodes, and the walk over them. */
+/* Compiles a schema into nodes, and validates values against them. */
 #include "lib/jsonschema/json_schema.h"
 
 #include "lib/base/mem.h"
@@ -7,11 +7,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SHOWN 60 /* letters of a value in a message */
+#define SHOWN 60 /* maximum bytes of a value in an error message */
 
 static int compare_json(const struct schema_node *a, const struct schema_node *b)
 {
-    return (a->json > b->json) - (a->json < b->json); /* to find them; their order shows nowhere */
+    /* Only for lookups; the address order is never observable. */
+    return (a->json > b->json) - (a->json < b->json);
 }
 
 static int compare_text(const struct schema_regex *a, const struct schema_regex *b)
@@ -35,14 +36,14 @@ const struct regex *schema_pattern(const struct json_schema *s, struct bytes tex
         ->pattern;
 }
 
-/* ---- making ---- */
+/* ---- compilation ---- */
 
 static bool has_keyword(const struct schema_keyword *k, enum json_schema_draft draft)
 {
     return k->draft == ANY_DRAFT || (k->draft == ONLY_7) == (draft == JSON_SCHEMA_DRAFT_7);
 }
 
-/* Calls `each` for all schemas in a keyword's value. */
+/* Calls `each` for every subschema in a keyword's value. */
 static bool each_inside(struct json_schema *s, const struct schema_keyword *k, const json_t *value,
                         const struct schema_node *node, struct buf *why,
                         bool (*each)(struct json_schema *s, const json_t *schema,
@@ -91,7 +92,7 @@ bool schema_add(struct json_schema *s, const json_t *json, const char *base, con
                                  .base = schema_base(s, json, base),
                                  .place = arena_str(&s->mem, bytes_str(place))};
     if (TREE_INSERT(node_by_json, &s->nodes, node))
-        return true; /* a reference has led there before */
+        return true; /* already added through a reference */
     *s->last = node;
     s->last = &node->next;
     schema_name_all(s, node);
@@ -145,7 +146,7 @@ static bool add_patterns(struct json_schema *s, const struct schema_node *node,
     return true;
 }
 
-/* What it says, with its references followed, which may bring more nodes. */
+/* Builds the node's rules. Resolving its references may add more nodes. */
 static bool read_rules(struct json_schema *s, struct schema_node *node, struct buf *why)
 {
     bool alone = s->draft == JSON_SCHEMA_DRAFT_7 && json_object_get(node->json, "$ref");
@@ -166,7 +167,7 @@ static bool read_rules(struct json_schema *s, struct schema_node *node, struct b
     return true;
 }
 
-/* ---- circles ---- */
+/* ---- cycle detection ---- */
 
 static bool is_open(struct json_schema *s, struct schema_node *node, struct buf *why);
 
@@ -178,7 +179,7 @@ static bool look_inside(struct json_schema *s, const json_t *schema, const struc
     return !json_is_object(schema) || is_open(s, schema_node(s, schema), why);
 }
 
-/* Whether it comes to an end without going into the value. */
+/* Depth-first search. Returns false if the subschemas that apply to the same value form a cycle or nest too deeply. */
 static bool is_open(struct json_schema *s, struct schema_node *node, struct buf *why)
 {
     if (node->walk == SCHEMA_OPEN)
@@ -257,7 +258,7 @@ void json_schema_free(struct json_schema *s)
     mem_free(s);
 }
 
-/* ---- looking at a value ---- */
+/* ---- validation ---- */
 
 static void print_place(struct buf *out, const struct schema_spot *spot)
 {
@@ -276,7 +277,7 @@ static void print_brief(struct buf *out, const json_t *value)
     size_t len = text ? strlen(text) : 0, shown = len > SHOWN ? SHOWN : len;
 
     while (shown && shown < len && (text[shown] & 0xc0) == 0x80)
-        shown--; /* whole letters */
+        shown--; /* do not split a UTF-8 sequence */
     buf_append(out, text, shown);
     buf_str(out, shown < len ? "..." : "");
     free(text);
@@ -288,7 +289,7 @@ bool schema_fault(struct schema_look *at, const struct schema_rule *rule, const 
 
     if (!why || at->run->quiet || at->run->over)
         return false;
-    at->run->why = NULL; /* the first one is told */
+    at->run->why = NULL; /* only the first error is reported */
     print_place(why, at->spot);
     buf_str(why, at->spot ? ": " : "");
     if (what) {
@@ -332,7 +333,7 @@ static bool fits_node(struct schema_look *at)
     return ret;
 }
 
-/* `at` is where one comes from; its node is exchanged. */
+/* Validates at->value against `schema`. Overwrites at->node. */
 static bool look(struct schema_look *at, const json_t *schema)
 {
     const struct schema_scope *up = at->scope;

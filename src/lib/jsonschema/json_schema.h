@@ -21,12 +21,13 @@ struct json_schema;
 
 enum json_schema_draft { JSON_SCHEMA_2020_12, JSON_SCHEMA_DRAFT_7 };
 
-/* `draft`: where `$schema` does not say it. NULL: *why names the place in the schema and what is wrong there. */
+/* Compiles a schema. `draft` applies if it has no `$schema`. On error, returns NULL and appends the location and the
+ * reason to *why. */
 struct json_schema *json_schema_new(const json_t *schema, enum json_schema_draft draft,
                                     struct buf *why);
-void json_schema_free(struct json_schema *s); /* may be given NULL */
+void json_schema_free(struct json_schema *s); /* accepts NULL */
 
-/* Whether it allows the value. False: *why, which may be NULL, names the place in the value and the rule. */
+/* Validates a value. On failure, appends the location in the value and the violated rule to *why, which may be NULL. */
 bool json_schema_takes(const struct json_schema *s, const json_t *value, struct buf *why);
 
 #endif

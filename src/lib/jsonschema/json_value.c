@@ -8,11 +8,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define EXACT 9007199254740992.0 /* 2^53: every double from here on is whole */
+#define EXACT 9007199254740992.0 /* 2^53: every larger double is an integer */
 
 /* ---- numbers ---- */
 
-/* |number| = digits * 10^exponent; the fewest digits that give this double again are those that somebody wrote. */
+/* |number| = digits * 10^exponent. The shortest digit string that round-trips to the double is assumed to be what
+ * the user wrote. */
 struct decimal {
     uint64_t digits;
     int exponent;
@@ -28,7 +29,7 @@ bool json_is_whole(const json_t *number)
 
 int json_number_order(const json_t *a, const json_t *b)
 {
-    /* It has room for all of a whole number's 64 bits on the machines that Debian runs on. */
+    /* Assumes that long double holds a 64-bit integer exactly. */
     long double x = json_is_integer(a) ? (long double)json_integer_value(a) : json_real_value(a);
     long double y = json_is_integer(b) ? (long double)json_integer_value(b) : json_real_value(b);
 
@@ -71,7 +72,7 @@ static uint64_t ten_times(uint64_t value, uint64_t modulus)
     uint64_t ret = 0;
 
     for (int i = 0; i < 10; i++)
-        ret = (ret + value) % modulus; /* both are below 2^63: no sum is too large */
+        ret = (ret + value) % modulus; /* both terms are below 2^63, so the sum cannot overflow */
     return ret;
 }
 
@@ -93,7 +94,7 @@ bool json_is_multiple(const json_t *number, const json_t *of)
     return !left;
 }
 
-/* ---- all values ---- */
+/* ---- equality ---- */
 
 static int compare_keys(const void *a, const void *b)
 {
@@ -119,7 +120,7 @@ static void print_object(struct buf *out, const json_t *object)
     mem_free(keys);
 }
 
-/* One text for all values that are the same, and for no others. */
+/* Writes a canonical form: two values have the same form exactly if they are equal. */
 static void print(struct buf *out, const json_t *value)
 {
     if (json_is_number(value)) {
@@ -168,7 +169,7 @@ static int compare_texts(const void *a, const void *b)
     return bytes_compare(*(const struct bytes *)a, *(const struct bytes *)b);
 }
 
-/* Sorted, so that a long list takes little more than reading it. */
+/* Sorts the canonical forms, to avoid comparing all pairs. */
 bool json_all_differ(const json_t *array)
 {
     size_t n = json_array_size(array);

@@ -1,4 +1,4 @@
-/* The proof goes rule by rule through the new schema and looks for what in the old one sees to it. */
+/* For each rule of the new schema, the proof searches the old schema for constraints that imply it. */
 #include "lib/jsonschema/schema_change.h"
 
 #include "lib/jsonschema/schema_example.h"
@@ -8,7 +8,7 @@
 #include <string.h>
 
 #define STEPS    20000u
-#define OPEN_MAX 64 /* parts that are being compared, one within the other */
+#define OPEN_MAX 64 /* maximum nesting of comparisons */
 #define EXAMPLES 400
 
 struct pair {
@@ -17,15 +17,15 @@ struct pair {
 
 struct proof {
     const struct json_schema *old, *next;
-    struct pair open[OPEN_MAX]; /* what is assumed: a part that comes again within itself */
+    struct pair open[OPEN_MAX]; /* comparisons in progress; one that recurs is assumed to hold */
     size_t open_n, steps;
-    const struct schema_node *at; /* the last one that was not proved */
+    const struct schema_node *at; /* the first node with a rule that could not be proved */
     const char *rule;
 };
 
 static bool proves(struct proof *p, const json_t *old, const json_t *next);
 
-/* ---- members ---- */
+/* ---- objects ---- */
 
 static bool finds(const struct json_schema *s, const char *pattern, const char *name)
 {
@@ -33,7 +33,7 @@ static bool finds(const struct json_schema *s, const char *pattern, const char *
                       SCHEMA_PATTERN_STEPS) == 1;
 }
 
-/* Whether some rule of the old one about members of this name sees to it. */
+/* Returns whether the old constraints on the property `name` imply `next`. */
 static bool member_proves(struct proof *p, const struct schema_had *h, const char *name,
                           const json_t *next)
 {
@@ -89,7 +89,7 @@ static bool is_known(const struct proof *p, const struct schema_node *next, cons
     return false;
 }
 
-/* One of the old parts has to say it for all names that the new one does not know. */
+/* A single old subschema must imply the rule for all names that the new schema does not list. */
 static bool additional(struct proof *p, const struct schema_had *h, const struct schema_node *node,
                        const struct schema_rule *r)
 {
@@ -115,7 +115,8 @@ static bool additional(struct proof *p, const struct schema_had *h, const struct
     return proves(p, json_true(), r->value);
 }
 
-/* Names that fit a pattern: those that the old one knows, and whatever else it lets in. */
+/* Each pattern's schema must be implied for the matching names that the old schema lists, and for any others that it
+ * allows. */
 static bool by_patterns(struct proof *p, const struct schema_had *h, const struct schema_rule *r)
 {
     const char *pattern, *key;
@@ -156,7 +157,7 @@ static bool names(struct proof *p, const struct schema_had *h, const struct sche
     return false;
 }
 
-/* ---- lists ---- */
+/* ---- arrays ---- */
 
 static const json_t *first_items(const struct proof *p, const json_t *schema)
 {
@@ -167,7 +168,7 @@ static const json_t *first_items(const struct proof *p, const json_t *schema)
     return json_object_get(schema, "prefixItems");
 }
 
-/* What is said of the item in a place; the last place stands for all behind it. */
+/* Returns the schema for the item at index `at`. All indexes after the prefix items share one schema. */
 static const json_t *item(const struct proof *p, const json_t *schema, size_t at)
 {
     const json_t *items = json_object_get(schema, "items");
@@ -246,7 +247,7 @@ static bool holds(struct proof *p, const struct schema_had *h, const struct sche
     return false;
 }
 
-/* The old one names its values: each can be asked for. */
+/* If the old schema enumerates its values, validates each of them against `next`. */
 static bool each_fits(const struct proof *p, const struct schema_had *h, const json_t *next)
 {
     for (size_t i = 0; i < h->n; i++) {
@@ -262,7 +263,7 @@ static bool each_fits(const struct proof *p, const struct schema_had *h, const j
     return false;
 }
 
-/* Each way of the old one by itself: what it adds to the rest. */
+/* Case split: proves each alternative of an old anyOf or oneOf, together with the other constraints. */
 static bool ways_fit(struct proof *p, const struct schema_had *h, const json_t *next)
 {
     for (size_t i = 0; i < h->n; i++) {
@@ -327,7 +328,7 @@ static bool proves(struct proof *p, const json_t *old, const json_t *next)
     return ret;
 }
 
-/* ---- examples ---- */
+/* ---- counterexamples ---- */
 
 static bool is_refuted(const struct json_schema *old, const struct json_schema *next,
                        struct buf *why)
@@ -353,7 +354,7 @@ static bool is_refuted(const struct json_schema *old, const struct json_schema *
     return ret;
 }
 
-/* No part of it means something else by where one comes from. */
+/* Returns true if the schema has no $dynamicRef, whose meaning depends on the evaluation path. */
 static bool is_plain(const struct json_schema *s)
 {
     for (const struct schema_node *n = s->first; n; n = n->next) {

@@ -4,14 +4,14 @@
  * Checks whether a new version of a schema accepts every value that the old one accepted. If so, the new version of a
  * function may serve callers of the old one.
  *
- * SCHEMA_TAKES is proved rule by rule. SCHEMA_REFUSES has a counterexample that was tested against both versions.
- * SCHEMA_UNSURE is for the remaining cases, which cannot be decided quickly.
+ * SCHEMA_COMPATIBLE is proved rule by rule. SCHEMA_INCOMPATIBLE has a counterexample that was tested against both
+ * versions. SCHEMA_UNDECIDED is for the remaining cases, which cannot be decided quickly.
  */
 #include "lib/jsonschema/json_schema.h"
 
 enum schema_change { SCHEMA_TAKES, SCHEMA_REFUSES, SCHEMA_UNSURE };
 
-/* *why: the example, and which rule refuses it; or the rule that could not be proved. */
+/* Appends to *why the counterexample and the rule that rejects it, or the rule that could not be proved. */
 enum schema_change schema_change(const struct json_schema *old, const struct json_schema *next,
                                  struct buf *why);
 

@@ -5,12 +5,13 @@
 
 #include <string.h>
 
-#define DEEP  6   /* from here on the smallest is taken */
-#define PARTS 24  /* schemas that speak of one value */
-#define LONG  64  /* the most letters or items that are tried */
-#define MOST  500 /* values in one, after which nothing more is put in */
+#define DEEP  6   /* beyond this depth, generate minimal values */
+#define PARTS 24  /* subschemas that apply to one value */
+#define LONG  64  /* of a generated string or array */
+#define MOST  500 /* beyond this many values, add only required ones */
 
-/* All that speak of one value: its schema, what that refers to, all of allOf, one of anyOf. */
+/* The subschemas that apply to one value: its schema, the targets of references, all of allOf, and one alternative
+ * each of anyOf, oneOf and then/else. */
 struct parts {
     const json_t *all[PARTS];
     size_t n;
@@ -58,7 +59,7 @@ static void gather(struct draw *d, struct parts *p, const json_t *schema)
         gather(d, p, json_object_get(schema, maybe(d) ? "then" : "else"));
 }
 
-/* One of the values that the parts have for a keyword. */
+/* Picks at random one of the values that the subschemas have for a keyword. */
 static const json_t *said(struct draw *d, const struct parts *p, const char *keyword)
 {
     const json_t *ret = NULL;
@@ -136,7 +137,7 @@ static void draw_members(struct draw *d, json_t *ret, const json_t *properties, 
     }
 }
 
-/* Names that only the other schema knows, at any depth of it, with whatever value. */
+/* Adds, at random, property names from anywhere in the other schema, with arbitrary values. */
 static void add_foreign(struct draw *d, json_t *ret)
 {
     const char *key;
@@ -185,13 +186,13 @@ static json_t *draw_type(struct draw *d, const struct parts *p, const char *type
     return draw_number(d, p, strcmp(type, "integer") == 0);
 }
 
-/* NULL, true and false allow anything here. */
+/* NULL, true and false are all treated as allowing any value. */
 static json_t *draw(struct draw *d, const json_t *schema)
 {
     struct parts p = {0};
 
     if (d->depth > 4 * DEEP || ++d->values > 2 * MOST)
-        return json_null(); /* it requires itself */
+        return json_null(); /* cuts off a schema that requires itself recursively */
     gather(d, &p, schema);
     const json_t *fixed = said(d, &p, "const"), *type = said(d, &p, "type");
 

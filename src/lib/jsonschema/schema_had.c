@@ -18,7 +18,7 @@ void schema_had_add(const struct json_schema *old, struct schema_had *h, const j
             schema_had_add(old, h, node->rules[i].target);
     }
     if (old->draft == JSON_SCHEMA_DRAFT_7 && json_object_get(part, "$ref"))
-        return; /* draft 7 reads nothing beside a reference */
+        return; /* draft 7 ignores the siblings of $ref */
     if (h->n < SCHEMA_HAD)
         h->all[h->n++] = part;
     const json_t *all = json_object_get(part, "allOf");
@@ -41,7 +41,7 @@ static unsigned had_types(const struct schema_had *h)
     return ret;
 }
 
-/* ---- rules that compare a number, or are the same or not ---- */
+/* ---- numeric bounds and identical rules ---- */
 
 static bool refers(const json_t *value)
 {
@@ -60,7 +60,7 @@ static bool refers(const json_t *value)
     return false;
 }
 
-/* How two values of a keyword compare where the old one is as strict: -1, it is not larger; 1, not smaller. */
+/* Returns -1 for an upper-bound keyword, 1 for a lower-bound keyword, and 0 for any other. */
 static int direction(const char *name)
 {
     if (strncmp(name, "max", 3) == 0 || strcmp(name, "exclusiveMaximum") == 0)
@@ -86,10 +86,11 @@ static bool bounds(const struct schema_had *h, const struct schema_rule *r)
         if (like && json_number_order(like, r->value) * way >= exclusive)
             return true;
     }
-    return json_number_value(r->value) <= 0 && way > 0 && !strstr(name, "inimum"); /* any size */
+    /* A minimum size of 0 always holds. */
+    return json_number_value(r->value) <= 0 && way > 0 && !strstr(name, "inimum");
 }
 
-/* What depends on more than its own value stands beside it. */
+/* `if` and `contains` depend on sibling keywords, which must be identical too. */
 static bool beside_too(const json_t *old, const struct schema_node *next, const char *name)
 {
     static const char *const groups[][3] = {{"if", "then", "else"},
@@ -114,7 +115,7 @@ static bool is_repeated(const struct schema_had *h, const struct schema_node *no
 {
     const char *name = r->keyword->name;
 
-    /* These say something of what others beside them leave. */
+    /* The meaning of these depends on a reference or on sibling keywords. */
     if (refers(r->value) || strncmp(name, "unevaluated", 11) == 0 ||
         strncmp(name, "additional", 10) == 0 || strcmp(name, "items") == 0)
         return false;

@@ -11,13 +11,13 @@
 struct schema_had {
     const json_t *all[SCHEMA_HAD];
     size_t n;
-    unsigned split; /* bits: whose anyOf or oneOf was taken apart */
-    bool nothing;   /* it allows no value at all */
+    unsigned split; /* bit i: the anyOf or oneOf of all[i] has been split into cases */
+    bool nothing;   /* no value satisfies the constraints */
 };
 
 void schema_had_add(const struct json_schema *old, struct schema_had *h, const json_t *part);
 
-/* Whether it sees to a rule of the new one that looks at no other schema. */
+/* Returns whether the constraints imply a rule of the new schema, without descending into subschemas. */
 bool schema_had_rule(const struct schema_had *h, const struct schema_node *node,
                      const struct schema_rule *r);
 

@@ -1,9 +1,9 @@
-/* What a schema has to look like, by each draft: as schemas, so that a message names the place. */
+/* The meta-schemas of both drafts. Schemas are validated against them, so an error names its location. */
 #include "lib/jsonschema/schema_parts.h"
 
 #include <string.h>
 
-/* What both drafts have. */
+/* Keywords that both drafts share. */
 #define BOTH                                                                                       \
     "\"$schema\":{\"type\":\"string\"},"                                                           \
     "\"$ref\":{\"type\":\"string\"},"                                                              \

@@ -14,7 +14,7 @@ TREE_FUNCTIONS(name_tree, schema_name, by_name, compare_names)
 
 /* ---- URIs ---- */
 
-/* The length of "http:", 0: it has no scheme. */
+/* Returns the length of the scheme with its colon, or 0 if there is none. */
 static size_t scheme_len(const char *uri)
 {
     size_t len = strcspn(uri, ":/?#");
@@ -22,7 +22,7 @@ static size_t scheme_len(const char *uri)
     return len && uri[len] == ':' ? len + 1 : 0;
 }
 
-/* Where the path begins. */
+/* Returns the offset of the path. */
 static size_t path_at(const char *uri)
 {
     size_t at = scheme_len(uri);
@@ -30,7 +30,7 @@ static size_t path_at(const char *uri)
     return strncmp(uri + at, "//", 2) == 0 ? at + 2 + strcspn(uri + at + 2, "/?#") : at;
 }
 
-/* Takes "./" and "../" out of a path, in place. */
+/* Removes "./" and "../" from a path, in place. */
 static void remove_dots(char *path)
 {
     char *out = path, *at = path;
@@ -51,7 +51,7 @@ static void remove_dots(char *path)
     *out = 0;
 }
 
-/* A reference without its fragment, from a base without one. */
+/* Resolves a reference against a base URI. Neither may have a fragment. */
 static char *join(struct arena *mem, const char *base, struct bytes ref)
 {
     char *own = arena_str(mem, ref);
@@ -87,7 +87,7 @@ static bool is_seven(const struct json_schema *s)
 
 static const char *id_of(const struct json_schema *s, const json_t *json)
 {
-    /* Beside a reference draft 7 reads nothing. */
+    /* Draft 7 ignores the siblings of $ref. */
     if (is_seven(s) && json_object_get(json, "$ref"))
         return NULL;
     return json_string_value(json_object_get(json, "$id"));
@@ -155,7 +155,7 @@ const json_t *schema_dynamic(const struct json_schema *s, const char *base, cons
 
 /* ---- references ---- */
 
-/* In place: %25 is '%'. */
+/* Decodes in place: %25 becomes '%'. */
 static void decode(char *text)
 {
     char *out = text;
@@ -169,7 +169,7 @@ static void decode(char *text)
     *out = 0;
 }
 
-/* In place: ~1 is '/', ~0 is '~'. */
+/* Decodes in place: ~1 becomes '/', and ~0 becomes '~'. */
 static void unescape(char *key)
 {
     char *out = key;
@@ -195,7 +195,7 @@ static const json_t *step(const json_t *json, char *key)
     return *end || !*key ? NULL : json_array_get(json, at);
 }
 
-/* Follows a JSON pointer; what it leads to may stand where no schema was expected. */
+/* Follows a JSON pointer. The target may be outside the known subschemas, and then gets a node now. */
 static const json_t *follow(struct json_schema *s, const struct schema_name *whole, char *pointer,
                             struct buf *why)
 {
@@ -219,7 +219,7 @@ static const json_t *follow(struct json_schema *s, const struct schema_name *who
     return json_is_object(json) || json_is_boolean(json) ? json : NULL;
 }
 
-/* A draft's own schema is there for whoever refers to it. */
+/* Loads a draft's meta-schema on the first reference to it. */
 static bool add_meta(struct json_schema *s, const char *uri, struct buf *why)
 {
     enum json_schema_draft draft;

@@ -12,28 +12,27 @@
 #include "lib/jsonschema/json_schema.h"
 #include "lib/regex/regex.h"
 
-#define SCHEMA_PATTERN_STEPS 100000u /* of one search for a pattern */
+#define SCHEMA_PATTERN_STEPS 100000u /* step limit of one regex search */
 
 struct schema_rule {
     const struct schema_keyword *keyword;
     const json_t *value;
-    const json_t *target; /* of a reference */
-    const char
-        *dynamic; /* of $dynamicRef: the name that whoever came here may give another meaning */
+    const json_t *target; /* the resolved target of a reference */
+    const char *dynamic;  /* for $dynamicRef: the anchor, which an outer scope may override */
 };
 
 struct schema_node {
     const json_t *json;
-    const char *base;  /* the URI of the schema that it is a part of */
-    const char *place; /* in the whole, as a JSON pointer */
+    const char *base;  /* base URI of the enclosing schema resource */
+    const char *place; /* its location in the document, as a JSON pointer */
     struct schema_rule *rules;
     size_t rules_n;
-    enum { SCHEMA_NEW, SCHEMA_OPEN, SCHEMA_CLOSED } walk; /* when circles are looked for */
-    struct schema_node *next; /* in the order in which they were found */
+    enum { SCHEMA_NEW, SCHEMA_OPEN, SCHEMA_CLOSED } walk; /* state in the cycle detection */
+    struct schema_node *next;                             /* in discovery order */
     TREE_ENTRY(schema_node) by_json;
 };
 
-struct schema_name { /* "URI#ANCHOR", or "URI#" for the whole */
+struct schema_name { /* "URI#ANCHOR", or "URI#" for the root of a resource */
     const char *name;
     const struct schema_node *node;
     const json_t *json; /* node is NULL for true and false */
@@ -54,9 +53,9 @@ TREE_HEAD(regex_tree, schema_regex);
 struct json_schema {
     struct arena mem;
     json_t *all;     /* a copy of the schema */
-    json_t *meta[2]; /* the drafts' own, if it refers to them */
+    json_t *meta[2]; /* the drafts' meta-schemas, if referenced */
     enum json_schema_draft draft;
-    bool tracks; /* it asks what of a value other rules have not looked at */
+    bool tracks; /* uses unevaluatedItems or unevaluatedProperties */
     size_t nodes_n, open_n;
     struct schema_node *first, **last;
     struct node_by_json nodes;
@@ -66,7 +65,7 @@ struct json_schema {
 
 /* ---- json_schema.c ---- */
 
-/* Makes nodes of a schema and all in it. False: *why. */
+/* Creates nodes for a schema and its subschemas. On error, returns false and appends to *why. */
 bool schema_add(struct json_schema *s, const json_t *json, const char *base, const char *place,
                 struct buf *why);
 struct schema_node *schema_node(const struct json_schema *s, const json_t *json); /* or NULL */
@@ -74,31 +73,31 @@ const struct regex *schema_pattern(const struct json_schema *s, struct bytes tex
 
 /* ---- schema_names.c ---- */
 
-/* What `$id` makes of the base. */
+/* Returns the base URI after applying the schema's `$id`. */
 const char *schema_base(struct json_schema *s, const json_t *json, const char *base);
-/* Remembers its `$id`, `$anchor`, `$dynamicAnchor`. */
+/* Registers the node's `$id`, `$anchor` and `$dynamicAnchor`. */
 void schema_name_all(struct json_schema *s, const struct schema_node *node);
 void schema_name_whole(struct json_schema *s, const json_t *json, const char *base);
-/* Finds what a reference leads to. False: *why. */
+/* Sets the target of a reference. On error, returns false and appends to *why. */
 bool schema_resolve(struct json_schema *s, const struct schema_node *from, struct schema_rule *rule,
                     struct buf *why);
-/* What a dynamic name stands for in that schema; NULL: nothing. */
+/* Returns the target of a dynamic anchor in the resource `base`, or NULL. */
 const json_t *schema_dynamic(const struct json_schema *s, const char *base, const char *name);
 
 /* ---- schema_meta.c ---- */
 
 const char *schema_meta_text(enum json_schema_draft draft);
-bool schema_meta_draft(enum json_schema_draft *ret, const char *uri); /* false: it is none's */
+bool schema_meta_draft(enum json_schema_draft *ret, const char *uri); /* false for an unknown URI */
 
-/* ---- looking at a value ---- */
+/* ---- validation ---- */
 
-struct schema_spot { /* where in the value */
+struct schema_spot { /* a location in the value */
     const struct schema_spot *up;
-    const char *key; /* NULL: a place in a list */
+    const char *key; /* NULL for an array item */
     size_t index;
 };
 
-struct schema_scope { /* which schemas one came through */
+struct schema_scope { /* the dynamic scope: the resources entered so far */
     const struct schema_scope *up;
     const char *base;
 };
@@ -108,8 +107,8 @@ struct schema_run {
     struct buf *why;
     size_t steps;
     unsigned depth;
-    unsigned quiet; /* what does not fit now is no fault of the whole */
-    bool over;      /* it takes too long */
+    unsigned quiet; /* if not 0, failures are not reported, as inside anyOf */
+    bool over;      /* a step or depth limit was exceeded */
 };
 
 struct schema_look {
@@ -118,29 +117,30 @@ struct schema_look {
     const json_t *value;
     const struct schema_spot *spot;
     const struct schema_scope *scope;
-    uint8_t *seen; /* of a list or object: which members a rule has looked at; NULL: nobody asks */
+    uint8_t *seen; /* per member: whether a rule has evaluated it; NULL if not tracked */
 };
 
-/* What a schema says of the same value; and of a member of it, which thereby is seen. */
+/* Validate the current value, or one of its members, against a subschema. A valid member is marked in `seen`. */
 bool schema_here(struct schema_look *at, const json_t *schema);
 bool schema_below(struct schema_look *at, const json_t *schema, const json_t *value,
                   const char *key, size_t index);
-/* What a part of the schema says of a value by itself. */
+/* Validates a value against one subschema alone. */
 bool schema_part_takes(const struct json_schema *s, const json_t *part, const json_t *value,
                        struct buf *why);
-/* Says what does not fit, if it is the first; always false. NULL: the rule and its value say it all. */
+/* Reports a validation error if it is the first. Always returns false. If `what` is NULL, the message is built from
+ * the rule. */
 bool schema_fault(struct schema_look *at, const struct schema_rule *rule, const char *what);
 
 /* ---- schema_rules.c ---- */
 
-/* What stands in a keyword's value: schemas of other places, or of the same one, which a circle may not go through. */
+/* Flags for the subschemas in a keyword's value. */
 enum schema_inside {
     INSIDE_NOTHING,
     INSIDE_ONE = 1,
     INSIDE_LIST = 2,
     INSIDE_MAP = 4,
-    INSIDE_PATTERNS = 8, /* the names of the map are regular expressions */
-    INSIDE_HERE = 16,    /* of the same place */
+    INSIDE_PATTERNS = 8, /* the map's keys are regular expressions */
+    INSIDE_HERE = 16,    /* they apply to the same value, so they must not form a cycle */
     INSIDE_REFERENCE = 32,
 };
 
@@ -148,16 +148,17 @@ enum schema_inside {
 
 struct schema_keyword {
     const char *name;
-    bool (*fits)(struct schema_look *at,
-                 const struct schema_rule *rule); /* NULL: it says nothing */
-    unsigned types;                               /* of values that it says something about */
+    /* NULL if the keyword asserts nothing itself. */
+    bool (*fits)(struct schema_look *at, const struct schema_rule *rule);
+    unsigned types; /* the value types that it applies to */
     unsigned inside;
     enum { ANY_DRAFT, ONLY_7, ONLY_2020 } draft;
 };
 
-/* In the order in which they are looked at; a name of NULL is the end. */
+/* In evaluation order, terminated by a NULL name. */
 extern const struct schema_keyword schema_keywords[];
-/* What `type` says, as bits of SCHEMA_TYPE: JSON_INTEGER for whole numbers, JSON_REAL for all others. */
+/* Converts a `type` keyword to SCHEMA_TYPE bits. JSON_INTEGER stands for whole numbers, and JSON_REAL for all
+ * others. */
 unsigned schema_types(const json_t *type);
 
 #endif

@@ -1,4 +1,4 @@
-/* What each keyword says of a value. Most agree in both drafts; those that changed say which one is theirs. */
+/* The validation function of each keyword. The table at the end marks the keywords that belong to only one draft. */
 #include "lib/base/mem.h"
 #include "lib/jsonschema/json_value.h"
 #include "lib/jsonschema/schema_parts.h"
@@ -26,7 +26,7 @@ static bool fits(look *at, rule *r, bool does)
     return does || schema_fault(at, r, NULL);
 }
 
-/* Members of objects in their order, with their numbers, by which what was seen is known. */
+/* Iterates over an object's members in order. `i` is the member's index in `seen`. */
 #define FOREACH_MEMBER(value, key, member, i)                                                      \
     for (void *iter_ = ((i) = 0, json_object_iter((json_t *)(uintptr_t)(value)));                  \
          iter_ &&                                                                                  \
@@ -126,7 +126,7 @@ static bool at_least(look *at, rule *r)
 
 /* ---- strings ---- */
 
-/* Whether it is found; a search that takes too long ends it all. */
+/* Returns whether the pattern matches. A search that exceeds its step limit aborts the validation. */
 static bool finds(look *at, struct bytes pattern, struct bytes text)
 {
     int found = regex_find(schema_pattern(at->run->schema, pattern), text, SCHEMA_PATTERN_STEPS);
@@ -149,7 +149,7 @@ static bool pattern(look *at, rule *r)
     return finds(at, text_of(r->value), text_of(at->value)) || schema_fault(at, r, NULL);
 }
 
-/* ---- lists ---- */
+/* ---- arrays ---- */
 
 static bool each_from(look *at, size_t from, const json_t *schema)
 {
@@ -257,7 +257,8 @@ static bool properties(look *at, rule *r)
     return true;
 }
 
-/* What all patterns that fit a name say of the member; *found: there is one. */
+/* Validates `member`, unless it is NULL, against the schemas of all patterns that match `key`. Sets *found if any
+ * matches. */
 static bool by_patterns(look *at, const json_t *patterns, const char *key, const json_t *member,
                         size_t i, bool *found)
 {
@@ -332,7 +333,7 @@ static bool property_names(look *at, rule *r)
     bool ret = true;
     size_t i;
 
-    at->seen = NULL; /* a name is no member */
+    at->seen = NULL; /* checking a name does not count as evaluating the member */
     FOREACH_MEMBER(at->value, key, member, i)
     {
         json_t *name = json_string(key);
@@ -345,7 +346,7 @@ static bool property_names(look *at, rule *r)
     return ret;
 }
 
-/* A list of names that have to be there, too, or a schema for the whole. */
+/* Each dependency is a list of required names, or a schema for the whole object. */
 static bool dependencies(look *at, rule *r)
 {
     const char *key;
@@ -362,14 +363,14 @@ static bool dependencies(look *at, rule *r)
     return true;
 }
 
-/* ---- schemas of the same value ---- */
+/* ---- in-place applicators ---- */
 
 static bool reference(look *at, rule *r)
 {
     return schema_here(at, r->target);
 }
 
-/* The outermost schema that one came through and that knows the name says what it means. */
+/* The outermost resource in the dynamic scope that defines the anchor determines the target. */
 static bool dynamic_reference(look *at, rule *r)
 {
     const json_t *target = r->target;
@@ -391,7 +392,7 @@ static bool all_of(look *at, rule *r)
     return true;
 }
 
-/* How many of them allow it; `enough`: no more than that has to be known. */
+/* Counts the subschemas that accept the value, stopping at `enough`. */
 static size_t count(look *at, rule *r, size_t enough)
 {
     size_t ret = 0;
@@ -429,7 +430,7 @@ static bool quietly(look *at, const json_t *schema)
 
 static bool negation(look *at, rule *r)
 {
-    look own = *at; /* what is seen there counts nowhere else */
+    look own = *at; /* members evaluated under `not` do not count as evaluated */
     size_t n = at->seen ? json_array_size(at->value) + json_object_size(at->value) : 0;
 
     own.seen = n ? mem_alloc(n) : NULL;
@@ -446,7 +447,7 @@ static bool condition(look *at, rule *r)
     return !next || schema_here(at, next);
 }
 
-/* ---- all of them ---- */
+/* ---- the keyword table ---- */
 
 #define HERE INSIDE_HERE
 

@@ -3,6 +3,7 @@
 /* Checks whether a text is a JSON Schema, for code that reads schemas but validates no values. */
 #include "lib/base/buf.h"
 
-bool schema_text_ok(struct bytes text, struct buf *why); /* false: *why names the place */
+/* On failure, appends the reason to *why. */
+bool schema_text_ok(struct bytes text, struct buf *why);
 
 #endif

@@ -1,8 +1,9 @@
 #ifndef KITH_OS_CURL_CALLS_H
 #define KITH_OS_CURL_CALLS_H
 /*
- * Functions of libcurl.so.4, with the types that its header declares. It is loaded on first use, because linking it
- * would slow down every start of a program. It then stays, because the libraries behind it cannot be unloaded safely.
+ * Function pointers into libcurl.so.4, with the types that its header declares. The library is loaded on first use,
+ * because linking it would slow down every program start. It is never unloaded, because its dependencies cannot be
+ * unloaded safely.
  */
 #include <curl/curl.h>
 
@@ -35,7 +36,7 @@ struct curl_calls {
 #undef MEMBER
 };
 
-/* Loads and initializes libcurl, from any thread. NULL: this host does not have it; a later call tries again. */
+/* Loads and initializes libcurl. Thread-safe. Returns NULL if it is unavailable; a later call tries again. */
 const struct curl_calls *curl_calls_load(void);
 
 #endif

@@ -55,7 +55,6 @@ int file_write_all(int fd, struct bytes content)
     return 0;
 }
 
-/* So that the new name itself survives a crash. */
 int file_sync_directory_of(const char *path)
 {
     struct buf folder = {0};
@@ -95,7 +94,7 @@ int file_append(const char *path, struct bytes content, mode_t mode)
     return r || before ? r : file_sync_directory_of(path);
 }
 
-/* Writes a temporary file with the content, on disk when this returns 0. */
+/* Writes and syncs the temporary file. */
 static int write_beside(const char *temporary, struct bytes content, mode_t mode)
 {
     int fd = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, mode);

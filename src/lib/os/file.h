@@ -10,31 +10,33 @@
 
 enum { FILE_ABSENT = 1, FILE_TOO_LONG = 2, FILE_EXISTS = 3 };
 
-/* Appends the file's content. 0; FILE_ABSENT; FILE_TOO_LONG: over max bytes; -errno. */
+/* Appends the file's content. Returns 0, FILE_ABSENT, FILE_TOO_LONG (over `max` bytes) or -errno. */
 int file_read(struct buf *ret, const char *path, size_t max);
 
-/* Appends what a descriptor yields until its end. 0, FILE_TOO_LONG or -errno; what was read stays in any case. */
+/* Appends data from `fd` until EOF. Returns 0, FILE_TOO_LONG or -errno. Data already read is kept on error. */
 int file_read_all(int fd, struct buf *ret, size_t max);
 
-/* Writes all of it to a blocking descriptor. 0, or -errno with errno set. */
+/* Writes all of `content` to a blocking descriptor. Returns 0, or -errno with errno set. */
 int file_write_all(int fd, struct bytes content);
 
-/* Creates or replaces the file, synced with its folder. 0 or -errno; on an error the old file is untouched. */
+/* Atomically creates or replaces the file, and syncs it and its directory. Returns 0 or -errno. An error before the
+ * rename leaves the old file untouched. */
 int file_write(const char *path, struct bytes content, mode_t mode);
 
-/* The same, but never replaces: FILE_EXISTS. */
+/* Like file_write(), but returns FILE_EXISTS instead of replacing a file. */
 int file_create(const char *path, struct bytes content, mode_t mode);
 
-/* Adds to a file, which is made if need be, synced. 0 or -errno; on an error it is as long as it was. */
+/* Appends to a file, creating it if needed, and syncs it. Returns 0 or -errno. After a failed write, the file is
+ * truncated to its previous length. */
 int file_append(const char *path, struct bytes content, mode_t mode);
 
-/* Gives a file that was synced its final name, in place of what has that name. 0 or -errno. */
+/* Renames an already synced file over `path`, and syncs the directory. Returns 0 or -errno. */
 int file_replace(const char *temporary, const char *path);
 
-/* So that the name of a new file in the same folder survives a crash. 0 or -errno. */
+/* Syncs the directory that contains `path`, so that a new name in it survives a crash. Returns 0 or -errno. */
 int file_sync_directory_of(const char *path);
 
-/* Makes the folder and those above it; what exists is left as it is. 0 or -errno. */
+/* Like mkdir -p. Returns 0 or -errno. */
 int file_make_directory(const char *path, mode_t mode);
 
 #endif

@@ -19,17 +19,17 @@
 
 struct http_group {
     const struct curl_calls *curl;
-    CURLM *multi; /* it holds the connections */
+    CURLM *multi; /* owns the connections */
     int epoll_fd; /* -1: libcurl polls its sockets itself */
     uint32_t tag;
     kith_time deadline_us;
 };
 
 struct http_client {
-    const struct curl_calls *curl; /* NULL: it has made no request */
+    const struct curl_calls *curl; /* NULL before the first request */
     CURL *easy;
     struct curl_slist *headers, *connect_to;
-    struct http_group *own;        /* of http_client_send() */
+    struct http_group *own;        /* private group for http_client_send() */
     struct http_group *running_in; /* NULL: no request is in progress */
     size_t read_left, kept_max;
     struct buf body;

@@ -15,26 +15,25 @@ struct http_call { /* borrowed until the function returns */
     const char *method;         /* NULL: GET, or POST if it has a body */
     const char *const *headers; /* "Name: value" */
     uint32_t headers_n;
-    bool has_body; /* it may be empty */
+    bool has_body; /* the body may still be empty */
     struct bytes body;
-    bool
-        plain_body; /* it has no default Content-Type, and waits for `100 Continue` if it is over 1 MiB */
+    bool plain_body; /* send no default Content-Type, and wait for `100 Continue` above 1 MiB */
     const char *user_agent;
     const char *user, *password;  /* for basic authentication; NULL: none */
     bool uses_proxy;              /* libcurl's proxy variables apply */
     struct bytes ca_certificates; /* PEM; empty: `ca_file` */
     const char *ca_file;          /* NULL: the host's trust store */
     bool unverified;              /* any certificate is accepted */
-    const char *connect_to;       /* "::HOST:", instead of the host of the URL; NULL: that host */
-    bool no_link_local;           /* it fails if the name resolves to a link-local address */
+    const char *connect_to;       /* "::HOST:" to connect to instead of the URL's host, or NULL */
+    bool no_link_local;           /* fail if the name resolves to a link-local address */
     bool own_connection;          /* no connection is reused */
-    bool connect_only;            /* it succeeds once it is connected, and sends nothing */
+    bool connect_only;            /* succeed once connected, without sending a request */
     bool http2;                   /* without an upgrade from HTTP/1.1 */
-    /* For all of it, including a slow body; at least 1 ms is allowed. KITH_NEVER: none. */
+    /* For the whole request, including the body; at least 1 ms. KITH_NEVER for no timeout. */
     kith_time timeout_us;
-    size_t read_max_bytes; /* of the response's body */
+    size_t read_max_bytes; /* limit on the response body */
     size_t kept_max_bytes; /* the rest is read and discarded; 0: all is kept */
-    void *owner;           /* repeated in the response */
+    void *owner;           /* copied to the response */
 };
 
 enum http_failure {
@@ -51,12 +50,12 @@ struct http_response { /* borrowed until the client's next request */
     bool cancelled;
     long status; /* 0: there is no response */
     enum http_failure failure;
-    const char *summary;      /* of the failure; a static text */
+    const char *summary;      /* a static description of the failure */
     const char *why;          /* the same with details, such as the address */
     const char *content_type; /* "": none */
     struct bytes body;
     const char *redirect;  /* the URL of a redirect; NULL: none */
-    int grpc_status;       /* the header or trailer of that name; -1: none */
+    int grpc_status;       /* the grpc-status header or trailer; -1: none */
     int64_t retry_after_s; /* 0: there is no Retry-After */
     bool has_max_age;      /* in Cache-Control */
     long max_age_s;
@@ -66,22 +65,22 @@ struct http_client;
 struct http_group;
 
 struct http_client *http_client_new(void);
-/* Abandons its request, if it has one in a group. It may be NULL. */
+/* Abandons any request in progress. Accepts NULL. */
 void http_client_free(struct http_client *c);
 
 /* Returns when there is a response, at the timeout, or as soon as `cancel_fd` (-1: none) is readable. */
 struct http_response http_client_send(struct http_client *c, const struct http_call *call,
                                       int cancel_fd);
 
-/* NULL: libcurl cannot be loaded. */
+/* Returns NULL if libcurl cannot be loaded. */
 struct http_group *http_group_new(void);
 /* No request may be in progress. */
 void http_group_free(struct http_group *g);
 
 void http_group_start(struct http_group *g, struct http_client *c, const struct http_call *call);
-/* Makes progress without blocking. Returns a client whose request has ended, or NULL. */
+/* Makes progress without blocking. Returns a client whose request has completed, or NULL. */
 struct http_client *http_group_next(struct http_group *g, struct http_response *ret);
-/* Blocks until progress is possible, for at most `timeout_us`. True: `fd` (-1: none) is readable. */
+/* Blocks until progress is possible, for at most `timeout_us`. Returns true if `fd` (-1: none) is readable. */
 bool http_group_wait(struct http_group *g, kith_time timeout_us, int fd);
 
 /*

@@ -6,8 +6,8 @@
 struct http_get {
     int epoll_fd;
     uint32_t tag;
-    struct http_group *group; /* NULL: there has been no request */
-    struct http_client *last; /* whose response was returned */
+    struct http_group *group; /* NULL before the first request */
+    struct http_client *last; /* owns the last returned response */
 };
 
 struct http_get *http_get_new(int epoll_fd, uint32_t tag)

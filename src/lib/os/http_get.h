@@ -8,8 +8,8 @@
  */
 #include "lib/os/http_client.h"
 
-#define HTTP_GET_BODY_MAX 65536 /* bytes of a response that are read */
-#define HTTP_GET_KEPT_MAX 256   /* and that are returned */
+#define HTTP_GET_BODY_MAX 65536 /* maximum response bytes that are read */
+#define HTTP_GET_KEPT_MAX 256   /* maximum response bytes that are returned */
 
 struct http_get;
 
@@ -19,19 +19,20 @@ struct http_get *http_get_new(int epoll_fd, uint32_t tag);
 void http_get_free(struct http_get *h);
 
 /*
- * The limits, the timeout, the user agent and `has_body` of the call are set here. `owner` is repeated in the
- * response. Returns a handle for http_get_cancel(), or NULL and a static text in *ret_why.
+ * Overrides the call's limits, timeout, user agent and `has_body`. `owner` is copied to the response. Returns a handle
+ * for http_get_cancel(), or NULL with a static message in *ret_why.
  */
 void *http_get_start(struct http_get *h, const struct http_call *call, void *owner,
                      const char **ret_why);
 void http_get_cancel(void *handle);
 
-/* epoll has reported these `events` for one of its sockets. */
+/* Call when epoll reports `events` for one of the sockets. */
 void http_get_ready(struct http_get *h, int fd, uint32_t events);
 void http_get_time(struct http_get *h, kith_time now_us); /* to be called at its deadline */
 kith_time http_get_deadline(const struct http_get *h);
 
-/* False: no request has ended. Otherwise its handle is now invalid, and *ret lives until the next call. */
+/* Returns false if no request has completed. Otherwise that request's handle becomes invalid, and *ret is valid
+ * until the next call. */
 bool http_get_next(struct http_get *h, struct http_response *ret);
 
 #endif

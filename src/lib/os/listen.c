@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-/* Takes "[ADDR]:PORT" and "ADDR:PORT" apart; false: it is neither. */
+/* Splits "[ADDR]:PORT" or "ADDR:PORT". Returns false on any other form. */
 static bool split(const char *address, char *host, size_t size, const char **port)
 {
     const char *colon = strrchr(address, ':');
@@ -25,7 +25,7 @@ static bool split(const char *address, char *host, size_t size, const char **por
     memcpy(host, address, len);
     host[len] = '\0';
     *port = colon + 1;
-    unsigned number; /* getaddrinfo() would take one that is too large */
+    unsigned number; /* getaddrinfo() would accept a port above 65535 */
     char rest;
 
     return strspn(*port, "0123456789") == strlen(*port) && strlen(*port) <= 5 &&

@@ -5,25 +5,25 @@
 
 #include <sys/socket.h>
 
-#define LISTEN_BACKLOG 1024 /* as the peer's own sockets: a burst of clients is not turned away */
+#define LISTEN_BACKLOG 1024 /* same as the peer's own sockets; absorbs a burst of clients */
 
-/* A non-blocking socket at ADDR:PORT or [ADDR]:PORT, numbers both: SOCK_STREAM, which listens, or SOCK_DGRAM. -1 with
- * the reason, and what to write instead, in *why, without an end of line. */
+/* Opens a non-blocking socket on a numeric ADDR:PORT or [ADDR]:PORT. `type` is SOCK_STREAM, which also listens, or
+ * SOCK_DGRAM. On error, returns -1 and appends a message without a newline to *why. */
 int listen_open(const char *address, int type, struct buf *why);
 
-/* Takes ADDR:PORT or [ADDR]:PORT, numbers both. Not 0: it is neither. */
+/* Parses a numeric ADDR:PORT or [ADDR]:PORT. Returns 0 on success. */
 int listen_parse(const char *address, struct sockaddr_storage *ret, socklen_t *ret_len);
 
 bool listen_is_loopback(const struct sockaddr *a);
 
-/* The other end is a process of this host: it has a loopback address, or the one that `fd` has at this end, which
- * nobody can take over a network. */
+/* Returns whether the remote end is a process on this host: its address is a loopback address or the local address
+ * of `fd`, neither of which can be used from the network. */
 bool listen_is_own(const struct sockaddr *other, int fd);
 
-/* The same, of a socket that is known to have the address `own`: asks nobody. */
+/* The same without a system call, for a socket whose local address is `own`. */
 bool listen_is_same_host(const struct sockaddr *other, const struct sockaddr *own);
 
-/* As text, without the port; "-" for NULL and what is no IP address. */
+/* Formats the address without the port. Writes "-" for NULL or a non-IP address. */
 void listen_address(char *out, size_t size, const struct sockaddr *a);
 
 #endif

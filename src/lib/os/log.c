@@ -48,7 +48,7 @@ void log_bytes(enum log_level level, struct bytes text)
         return;
     char line[LOG_LINE_MAX];
     size_t len = log_format(line, sizeof line, level, clock_wall_us(), text);
-    /* Nobody can be told that the log itself cannot be written. */
+    /* There is nowhere to report a failure to write the log. */
     ssize_t ignored = write(STDERR_FILENO, line, len);
     (void)ignored;
 }

@@ -6,15 +6,16 @@
  */
 #include "core/wire/effect.h"
 
-#define LOG_LINE_MAX 2048 /* bytes; a longer text is cut */
+#define LOG_LINE_MAX 2048 /* bytes; longer lines are truncated */
 
-void log_set_level(enum log_level lowest); /* before threads start; LOG_INFO_ at first */
-int log_parse_level(enum log_level *ret, const char *name); /* 0, or 1: no such level */
+void log_set_level(enum log_level lowest); /* call before threads start; the default is LOG_INFO_ */
+/* Returns 0, or 1 for an unknown name. */
+int log_parse_level(enum log_level *ret, const char *name);
 
 void log_bytes(enum log_level level, struct bytes text);
 void log_line(enum log_level level, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
-/* The line as it would be written, newline included; returns its length. For tests. */
+/* Formats a line, including its newline, and returns its length. Exported for tests. */
 size_t log_format(char *out, size_t size, enum log_level level, kith_time wall_us,
                   struct bytes text);
 

@@ -22,7 +22,7 @@ static char *text_of(struct arena *mem, const struct sockaddr *addr)
     return arena_str(mem, bytes_str(text));
 }
 
-/* HOST of HOST, HOST:PORT, [HOST]:PORT and of an IPv6 address alone. */
+/* Extracts the host from HOST, HOST:PORT, [HOST]:PORT or a bare IPv6 address. */
 static char *host_of(struct arena *mem, struct bytes seed)
 {
     char *host = arena_str(mem, seed), *colon = strrchr(host, ':');
@@ -57,7 +57,7 @@ char *own_addr_towards(struct arena *mem, struct bytes seed)
     return text;
 }
 
-/* Others reach it: neither loopback nor good for one link only. */
+/* Returns whether the interface is up and its address is neither loopback nor IPv6 link-local. */
 static bool is_outside(const struct ifaddrs *i)
 {
     if (!i->ifa_addr || !(i->ifa_flags & IFF_UP) || (i->ifa_flags & IFF_LOOPBACK))
@@ -78,7 +78,7 @@ char *own_addr_only(struct arena *mem, char **ret_all)
     *ret_all = arena_str(mem, bytes_str(""));
     if (getifaddrs(&all) != 0)
         return NULL;
-    /* An IPv6 address counts only where there is no other: most hosts have one of each. */
+    /* IPv6 addresses count only if there is no IPv4 address, because most hosts have one of each. */
     for (int family = AF_INET; n == 0; family = AF_INET6) {
         for (const struct ifaddrs *i = all; i; i = i->ifa_next) {
             if (!is_outside(i) || i->ifa_addr->sa_family != family)

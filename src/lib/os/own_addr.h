@@ -3,10 +3,11 @@
 /* Finds the address at which other hosts reach this one. */
 #include "lib/base/arena.h"
 
-/* The one that packets to this seed (HOST[:PORT]) leave by. NULL: it cannot be known. */
+/* Returns the source address of packets to this seed (HOST[:PORT]), or NULL if it cannot be determined. */
 char *own_addr_towards(struct arena *mem, struct bytes seed);
 
-/* The only one that is neither loopback nor link-local. NULL: there is none, or several, which *ret_all then lists. */
+/* Returns the host's only address that is neither loopback nor IPv6 link-local. Returns NULL if there are none or
+ * several; *ret_all lists them. */
 char *own_addr_only(struct arena *mem, char **ret_all);
 
 #endif

@@ -13,10 +13,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define ENVIRON_MAX (256 << 10) /* looked through for the marker */
+#define ENVIRON_MAX (256 << 10) /* bytes searched for the marker */
 
-/* One that just left its session and becomes another program shows neither at that moment, and one may start another
- * meanwhile: so it is looked again, until there is none, within bounds. */
+/* A process that has just left the session and is calling exec briefly shows neither the session nor the marker, and
+ * processes may fork during a scan. So the scan repeats, within these bounds, until it finds none. */
 #define LOOKS_MIN 2
 #define LOOKS_MAX 8
 
@@ -26,7 +26,7 @@ struct stat_line {
     uint64_t start_time;
 };
 
-/* One process of a look at all of them. */
+/* One process in a scan of /proc. */
 struct seen {
     pid_t pid;
     struct stat_line stat;
@@ -98,7 +98,7 @@ bool process_open(struct process *ret, pid_t pid, uint64_t start_time)
         ret->start_time = procfs_start_time_any(pid);
         return true;
     }
-    /* Looked at after the pidfd was opened: from here on the number cannot change hands unseen. */
+    /* Checked after opening the pidfd, so that pid reuse cannot go unnoticed. */
     if (procfs_start_time(pid) == start_time)
         return true;
     process_close(ret);
@@ -146,7 +146,7 @@ static pid_t next_process(DIR *proc)
     return 0;
 }
 
-/* All processes; *ret_count of them. NULL when there is no /proc. */
+/* Lists all processes; the caller frees the result. Returns NULL if /proc cannot be opened. */
 static struct seen *look_at_all(size_t *ret_count)
 {
     struct seen *all = NULL;
@@ -172,7 +172,8 @@ static int compare_seen(const void *a, const void *b)
     return x->pid < y->pid ? -1 : x->pid > y->pid;
 }
 
-/* Marks the descendants of `root`. A parent may come behind its child: process ids begin again. */
+/* Marks the descendants of `root`. Needs several passes, because pids wrap around and a parent may sort after its
+ * child. */
 static void mark_descendants(struct seen *all, size_t count, pid_t root)
 {
     qsort(all, count, sizeof *all, compare_seen);
@@ -271,7 +272,7 @@ static bool has_marker(pid_t pid, const char *marker, char *room)
     return false;
 }
 
-/* One look at all processes. */
+/* Scans /proc once. Returns the number of processes killed. */
 static int kill_seen(pid_t session, const char *marker, char *room)
 {
     int count = 0;

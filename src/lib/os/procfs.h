@@ -10,17 +10,16 @@
 
 #define PROCFS_BOOT_ID_LEN 36
 
-/* "6c2f0f9e-...", NUL-terminated; empty when the kernel tells none. */
+/* Writes the NUL-terminated boot id, such as "6c2f0f9e-...", or an empty string if it is unavailable. */
 void procfs_boot_id(char out[PROCFS_BOOT_ID_LEN + 1]);
 
-/* Clock ticks from boot to the process's start; 0: there is no such process, or only a zombie. */
+/* Returns the process's start time in clock ticks since boot, or 0 if it does not exist or is a zombie. */
 uint64_t procfs_start_time(pid_t pid);
-uint64_t procfs_start_time_any(pid_t pid); /* zombies too */
+uint64_t procfs_start_time_any(pid_t pid); /* includes zombies */
 
 /*
- * A process as it is watched: by a pidfd, or, where the system has none (kernels before 5.3,
- * valgrind), by looking at its start time now and then. Without a pidfd, between the look and the
- * signal the number could change hands; with one it cannot.
+ * A handle to a watched process. It uses a pidfd or, where there is none (kernels before 5.3, valgrind), polls the
+ * start time. Without a pidfd, the pid can be reused between a check and a signal.
  */
 struct process {
     pid_t pid;
@@ -28,20 +27,20 @@ struct process {
     int pidfd; /* close-on-exec; -1: none */
 };
 
-#define PROCFS_LOOK_US (50 * KITH_MS) /* how often to look at one without a pidfd */
+#define PROCFS_LOOK_US (50 * KITH_MS) /* poll interval without a pidfd */
 
-/* False: it has ended, or the number belongs to another by now. start_time 0: a child of the caller,
- * whose number nobody else can have before it is waited for. */
+/* Returns false if the process has exited or its pid was reused. Pass start_time 0 for a child of the caller, whose
+ * pid cannot be reused before it is reaped. */
 bool process_open(struct process *ret, pid_t pid, uint64_t start_time);
 void process_close(struct process *p);
 
-bool process_ended(const struct process *p);                         /* a zombie has ended */
+bool process_ended(const struct process *p);                         /* true for a zombie */
 void process_signal(const struct process *p, int number, int value); /* as sigqueue(3) */
-void process_reap(const struct process *p); /* if it is a child of the caller and has ended */
+void process_reap(const struct process *p); /* if it is an exited child of the caller */
 
 /*
- * Sends a signal to all that descend from the calling process, but for those in one process group (0:
- * but for none). Returns how many heard it. One look: what is started meanwhile may miss it.
+ * Signals all descendants of the calling process, except those in the process group `except_group` (0: no exception).
+ * Returns how many were signalled. Scans once, so it may miss processes that start meanwhile.
  */
 int procfs_signal_descendants(int number, pid_t but_group);
 
@@ -54,8 +53,8 @@ struct procfs_process {
 size_t procfs_descendants(pid_t root, struct procfs_process **ret);
 
 enum procfs_motion {
-    PROCFS_STOPPED,   /* each thread is stopped, or has ended */
-    PROCFS_IN_KERNEL, /* but for some that are in an uninterruptible sleep */
+    PROCFS_STOPPED,   /* every thread is stopped or has exited */
+    PROCFS_IN_KERNEL, /* the same, except for threads in uninterruptible sleep */
     PROCFS_MOVING,
 };
 
@@ -63,16 +62,15 @@ enum procfs_motion procfs_motion_of(pid_t pid);
 
 enum procfs_disposition {
     PROCFS_UNHANDLED, /* the signal is ignored, or has its default action */
-    PROCFS_HELD,      /* it is blocked or pending, or that is not known */
+    PROCFS_HELD,      /* the signal is blocked or pending, or its state is unknown */
     PROCFS_CAUGHT,    /* the process has a handler, and does not block it */
 };
 
 enum procfs_disposition procfs_disposition_of(pid_t pid, int signal);
 
 /*
- * Sends SIGKILL to all processes that belong to an instance: those in kith-run's session (0: not
- * known), and those in whose environment stands `marker` (NAME=VALUE). Never to the caller itself.
- * Returns how many there were.
+ * Sends SIGKILL to all processes of an instance, except the caller: those in kith-run's session (0 if unknown), and
+ * those whose environment contains `marker` (NAME=VALUE). Returns the largest number killed in one scan.
  */
 int procfs_kill_instance(pid_t session, const char *marker);
 

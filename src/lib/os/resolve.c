@@ -26,7 +26,8 @@ static struct resolved look_up(const struct question *q, int flags)
     return r;
 }
 
-/* getaddrinfo() cannot be interrupted. This thread shares only a socket with its caller, who may thus abandon it. */
+/* getaddrinfo() cannot be interrupted. This thread shares only a socket with its caller, so the caller can abandon
+ * it. */
 static void *answer_question(void *arg)
 {
     int fd = (int)(intptr_t)arg;

@@ -13,7 +13,7 @@ struct resolved {
     const char *error; /* static; why `count` is 0 */
 };
 
-/* `host` is a name or an address without brackets. Returns at once when `cancel_fd` becomes readable. */
+/* `host` is a name, or an address without brackets. Returns immediately when `cancel_fd` becomes readable. */
 struct resolved resolve_host(struct bytes host, uint16_t port, int cancel_fd);
 
 #endif

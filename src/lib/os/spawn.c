@@ -23,7 +23,7 @@ static sigset_t signal_set(uint64_t signals)
     sigemptyset(&set);
     for (int number = 1; number <= 64; number++) {
         if (signals & SPAWN_SIGNAL(number))
-            sigaddset(&set, number); /* it refuses the two that libc reserves */
+            sigaddset(&set, number); /* fails harmlessly for the two signals that libc reserves */
     }
     return set;
 }
@@ -151,7 +151,7 @@ static int start_forked(pid_t *ret, const struct spawn_plan *p)
     _exit(SPAWN_ABSENT);
 }
 
-/* ---- either way ---- */
+/* ---- common ---- */
 
 int spawn_start(pid_t *ret, const struct spawn_plan *plan)
 {
@@ -161,7 +161,8 @@ int spawn_start(pid_t *ret, const struct spawn_plan *plan)
     assert(p.fds_n >= 0 && p.fds_n <= SPAWN_FDS_MAX);
     p.program = p.program ? p.program : p.argv[0];
     p.env = p.env ? p.env : environ;
-    /* A source among the targets could be overwritten before its turn, or keep its close-on-exec flag. */
+    /* Duplicate sources that are also targets: they could be overwritten before use, or keep their close-on-exec
+     * flag. */
     for (int fd = 0; fd < p.fds_n && !error; fd++) {
         if (p.fds[fd] < 0 || p.fds[fd] >= p.fds_n)
             continue;

@@ -19,7 +19,7 @@
 #define SPAWN_SIGNAL(number) (UINT64_C(1) << ((number)-1))
 #define SPAWN_ALL_SIGNALS    UINT64_MAX
 
-enum {                     /* in place of a descriptor. -1 remains an invalid one */
+enum {                     /* special values for `fds`; -1 is still invalid */
        SPAWN_INHERIT = -2, /* the parent's, unless it is close-on-exec */
        SPAWN_NULL = -3,    /* /dev/null */
        SPAWN_PIPE = -4,    /* the pipe of spawn_piped() or spawn_capture() */
@@ -34,10 +34,10 @@ struct spawn_plan {
     char *const *env;    /* NULL: the parent's */
     const char *cwd;     /* NULL: the parent's */
 
-    /* The child's descriptor i is the parent's fds[i]. They are assigned all at once, so they may overlap. */
+    /* The child's descriptor i is the parent's fds[i]. Sources and targets may overlap. */
     int fds[SPAWN_FDS_MAX];
     int fds_n;
-    bool close_others; /* descriptors from fds_n on */
+    bool close_others; /* close descriptors from fds_n up */
 
     bool sets_mask; /* the signal mask is `blocked` instead of the parent's */
     uint64_t blocked;
@@ -47,7 +47,7 @@ struct spawn_plan {
 
     /* Hooks run in the child, and may exit. */
     void (*before_exec)(const void *arg);
-    void (*exec_failed)(const void *arg); /* with errno */
+    void (*exec_failed)(const void *arg); /* called with errno set */
     const void *arg;
 };
 
@@ -56,26 +56,28 @@ struct spawn_plan {
 
 /* Returns 0 or an errno. The caller must reap the child. */
 int spawn_start(pid_t *ret, const struct spawn_plan *plan);
-/* The same with a new pipe. On success, *ret_fd is its reading end. */
+/* Like spawn_start(), with a new pipe. On success, *ret_fd is its read end. */
 int spawn_piped(pid_t *ret, int *ret_fd, const struct spawn_plan *plan);
 
 /* Reaps a child. Returns the status of waitpid(), or -1. It is async-signal-safe. */
 int spawn_wait(pid_t pid);
 
 struct spawn_result {
-    int error;  /* 0; an errno of spawn_start(); ETIMEDOUT or EFBIG: it was killed at that limit */
-    int status; /* of waitpid(); -1 with an error */
+    int error;  /* 0, an errno of spawn_start(), or ETIMEDOUT or EFBIG if killed at a limit */
+    int status; /* from waitpid(); -1 on error */
 };
 
-/* Runs a program to its end. */
+/* Runs a program and waits for it to exit. */
 struct spawn_result spawn_run(const struct spawn_plan *plan);
-/* The same, and appends what it writes to SPAWN_PIPE, also after an error. `timeout_us` 0: there is no deadline. */
+/* Like spawn_run(), and appends the child's output on SPAWN_PIPE, even after an error. A `timeout_us` of 0 means no
+ * timeout. */
 struct spawn_result spawn_capture(struct buf *out, const struct spawn_plan *plan, size_t max_bytes,
                                   kith_time timeout_us);
 
 /* As fork(), for a child that continues in this program. `death_signal` 0: the child may outlive its parent. */
 pid_t spawn_fork(int death_signal);
-/* Sets this process's death signal, which a change of user clears. False: `parent` has already exited. */
+/* Sets this process's parent-death signal, which a change of user clears. Returns false if `parent` has already
+ * exited. */
 bool spawn_die_with(pid_t parent, int death_signal);
 
 #endif

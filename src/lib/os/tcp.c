@@ -50,8 +50,8 @@ int tcp_try_port(struct bytes addr, uint16_t port)
     }
     if (try_once(&at, len, /* reuse= */ 0) == 0)
         return 0;
-    /* What only connections of a former listener hold (TIME_WAIT) is free: every server sets
-     * SO_REUSEADDR for that. A port that somebody listens on is refused either way. */
+    /* A port that only TIME_WAIT connections hold counts as free, because servers set SO_REUSEADDR. A port with a
+     * listener fails either way. */
     return errno == EADDRINUSE ? try_once(&at, len, /* reuse= */ 1) : 1;
 }
 

@@ -6,11 +6,11 @@
  */
 #include "lib/base/bytes.h"
 
-/* 0: the port can be bound and listened on, so a service may have it; else 1 with errno. */
+/* Returns 0 if the port can be bound and listened on, or 1 with errno set. */
 int tcp_try_port(struct bytes addr, uint16_t port);
 
-/* A connection under way: a non-blocking socket that becomes writable when tcp_result() knows. -1 and
- * *ret_why (an errno) when it failed at once. */
+/* Starts a connection. Returns a non-blocking socket that becomes writable once tcp_result() has the outcome. On
+ * immediate failure, returns -1 with an errno in *ret_why. */
 int tcp_connect(struct bytes addr, uint16_t port, int *ret_why);
 int tcp_result(int fd); /* 0: connected; else an errno */
 

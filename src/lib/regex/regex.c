@@ -6,9 +6,9 @@
 #include <pcre2.h>
 #include <string.h>
 
-#define HEAP_KIB            256u /* of one search */
+#define HEAP_KIB            256u /* per search */
 #define JAVASCRIPT_HEAP_KIB 1024u
-#define BYTES_PER_STEP      16u /* that a repetition passes over */
+#define BYTES_PER_STEP      16u /* bytes consumed by a repetition that count as one step */
 
 struct regex {
     pcre2_code *code;
@@ -30,7 +30,7 @@ static void *get(size_t size, void *mem)
 static void give_back(void *data, void *mem)
 {
     (void)data;
-    (void)mem; /* all of it goes together */
+    (void)mem; /* the arena is freed as a whole */
 }
 
 struct problem {
@@ -104,7 +104,7 @@ const struct regex *regex_for_lines(struct bytes text, struct arena *mem, const 
     return p;
 }
 
-/* JavaScript knows Unicode's general categories by their long names, too; PCRE2 has the short ones alone. */
+/* JavaScript accepts the long names of Unicode general categories, and PCRE2 only the short ones. */
 static const struct {
     const char *name, *brief;
 } categories[] = {
@@ -147,7 +147,7 @@ static const struct {
     {"Unassigned", "Cn"},
 };
 
-/* The short name of what stands in \p{...}; else the same. */
+/* Returns the short form of a name in \p{...}, or the name itself if it has none. */
 static struct bytes brief_name(struct bytes name)
 {
     for (size_t i = 0; i < sizeof(categories) / sizeof(*categories); i++) {

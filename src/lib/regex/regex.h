@@ -8,25 +8,28 @@
 #include "lib/base/buf.h"
 
 #define REGEX_MAX            512u  /* bytes of an expression in PCRE2's syntax */
-#define REGEX_JAVASCRIPT_MAX 4096u /* and of one in JavaScript's */
-#define REGEX_GROUPS         10u   /* that are reported, including the whole match */
+#define REGEX_JAVASCRIPT_MAX 4096u /* bytes of an expression in JavaScript's syntax */
+#define REGEX_GROUPS         10u   /* capture groups reported, including the whole match */
 
 struct regex;
 
-/* For valid UTF-8. All memory comes from the arena. NULL: it is invalid, or too long. */
+/* Compiles an expression for searching valid UTF-8. All memory comes from the arena. Returns NULL if it is invalid
+ * or too long. */
 const struct regex *regex_compile(struct bytes text, struct arena *mem);
 
-/* For long texts that need not be UTF-8. `steps` then bounds a whole search, instead of the attempt at each position.
- * NULL: *ret_why says what is wrong with it. */
+/* For long texts that need not be UTF-8. `steps` then bounds a whole search, instead of the attempt at each
+ * position. On error, returns NULL and sets *ret_why. */
 const struct regex *regex_for_lines(struct bytes text, struct arena *mem, const char **ret_why);
 
-/* In JavaScript's syntax, which JSON Schema uses, for valid UTF-8. NULL: the reason was appended to *why. */
+/* Compiles JavaScript syntax, which JSON Schema uses, for searching valid UTF-8. On error, returns NULL and appends
+ * the reason to *why. */
 struct regex *regex_javascript_new(struct bytes text, struct buf *why);
 void regex_javascript_free(struct regex *p);
 
-/* 1: it is found somewhere in the text; 0: it is not; -1: that would take more than so many steps. */
+/* Returns 1 if the expression matches anywhere in the text, 0 if not, or -1 if the search exceeds `steps` or another
+ * limit. */
 int regex_find(const struct regex *p, struct bytes text, uint32_t steps);
-/* A group of the last match, borrowed from its text. Group 0 is the whole match. Empty: there is no such group. */
+/* Returns a group of the last match, borrowed from `text`; empty if there is none. Group 0 is the whole match. */
 struct bytes regex_group(const struct regex *p, struct bytes text, unsigned i);
 
 #endif

@@ -12,7 +12,7 @@
 #define MINUTE_MS          60000
 #define HOUR_MS            3600000
 #define DECISIONS_PER_STEP 6u
-#define FORECAST_STEPS     2u /* as far as the daemon forecasts */
+#define FORECAST_STEPS     2u /* the same horizon as the daemon's */
 #define DEFAULT_MAX        100u
 
 void backtest_init(struct backtest *b, const struct service_spec *spec, uint32_t instances)
@@ -42,7 +42,7 @@ struct get_history backtest_query(const struct backtest *b, int64_t from_ms, str
                                 .step_ms = b->step_ms ? b->step_ms : MINUTE_MS};
 }
 
-/* Another metric of the instance or service that has the series `requests`. */
+/* Finds another metric of the instance or service that the series `requests` belongs to. */
 static const struct history_values_series *find_sibling(const struct history_values *h,
                                                         struct bytes requests, const char *metric)
 {

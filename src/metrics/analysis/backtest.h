@@ -14,7 +14,7 @@
 struct backtest {
     const struct service_spec *spec;
     struct scale_spec scale;
-    uint32_t instances; /* now */
+    uint32_t instances; /* the current count */
     /* The time axis, which the first host with data determines. */
     int64_t from_ms;
     uint32_t step_ms, steps;
@@ -24,7 +24,7 @@ struct backtest {
 
 struct backtest_outcome {
     uint64_t instance_ms;
-    uint32_t least, most; /* instances */
+    uint32_t least, most; /* minimum and maximum instance count */
     uint32_t steps;       /* with data */
     uint32_t short_steps; /* in which the load exceeded the capacity */
     uint32_t changes;
@@ -37,13 +37,13 @@ struct backtest_result {
 
 /* A service without `scale:` is replayed with 1 to 100 instances. */
 void backtest_init(struct backtest *b, const struct service_spec *spec, uint32_t instances);
-/* The request for the next host, without its `node`. */
+/* Returns the request for the next host. The caller sets `node`. */
 struct get_history backtest_query(const struct backtest *b, int64_t from_ms, struct arena *mem);
 /* Adds the load of one host. `mem` must outlive the backtest. */
 void backtest_add_host(struct backtest *b, const struct history_values *response,
                        struct arena *mem);
 
-/* False: no host has recorded any load. */
+/* Returns false if no host has recorded any load. */
 bool backtest_run(struct backtest_result *ret, const struct backtest *b);
 
 void backtest_print(struct buf *out, const struct backtest *b,

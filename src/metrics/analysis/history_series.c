@@ -10,7 +10,7 @@ bool history_series_has_suffix(struct bytes name, const char *suffix)
     return name.len > len && memcmp(name.data + name.len - len, suffix, len) == 0;
 }
 
-/* A copy of a series of `response`, on the time axis of `axis`. */
+/* Returns a copy of a series of `response`, shifted to the time axis of `axis`. */
 static struct history_values_series align_series(const struct history_values *axis,
                                                  const struct history_values *response,
                                                  struct history_values_series series,
@@ -35,7 +35,7 @@ static int compare_series(const void *a, const void *b)
     return bytes_compare(x->series, y->series);
 }
 
-/* The series are sorted and aligned. Returns how many remain. */
+/* The series must be sorted and aligned. Returns how many remain. */
 static uint32_t join_equal_names(struct history_values_series *series, uint32_t n)
 {
     uint32_t kept = 0;

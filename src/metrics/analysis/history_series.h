@@ -7,13 +7,13 @@
 #include "core/wire/gen/history.h"
 #include "lib/base/arena.h"
 
-/* Whether the name of a series ends with `suffix`, and has more than that. */
+/* Returns whether a series name ends with `suffix` and is longer than it. */
 bool history_series_has_suffix(struct bytes name, const char *suffix);
 
 /*
- * Combines n > 0 responses on the time axis of the first. Series of the same name, as of an instance that has moved,
- * become one. A response with another step_ms, which a host with a wrong clock may send, is omitted. With n > 1 the
- * series are sorted by name. The result borrows from the responses and from `mem`.
+ * Combines n > 0 responses on the time axis of the first. Series with the same name, such as those of an instance that
+ * has moved, are merged. A response with a different step_ms, which a host with a wrong clock may send, is omitted.
+ * With n > 1 the series are sorted by name. The result borrows from the responses and from `mem`.
  */
 struct history_values history_series_merge(const struct history_values *const *responses,
                                            uint32_t n, struct arena *mem);

@@ -15,19 +15,19 @@
 #include <jansson.h>
 
 struct right_sizing {
-    const struct service_info *service; /* with its specification */
+    const struct service_info *service; /* must include its specification */
     uint64_t cpu_millis, memory_bytes;  /* METRIC_NONE: there is too little history */
     struct bytes pattern;               /* of the CPU usage, such as "daily" */
 };
 
-/* The capacity that the advice frees in all instances together. Negative: it takes more. */
+/* The capacity that the advice frees across all instances. Negative if it needs more. */
 struct right_sizing_total {
     int64_t cpu_millis, memory_mib;
 };
 
 /* The advice borrows from the service and from the responses. */
 void right_sizing_init(struct right_sizing *advice, const struct service_info *service);
-/* The request that each host must get, without its `node`. */
+/* Returns the request for each host. The caller sets `node`. */
 struct get_history right_sizing_query(const struct right_sizing *advice, struct arena *mem);
 void right_sizing_add_host(struct right_sizing *advice, const struct history_values *response);
 
@@ -38,11 +38,11 @@ void right_sizing_add_to_total(struct right_sizing_total *total, const struct ri
 void right_sizing_print_titles(struct buf *out);
 void right_sizing_print_row(struct buf *out, const struct right_sizing *advice);
 void right_sizing_print_total(struct buf *out, const struct right_sizing_total *total);
-/* Appends the service file with the advised requests, as a further YAML document. Nothing if they do not differ. */
+/* Appends the service file with the advised requests as another YAML document, unless no change is advised. */
 void right_sizing_print_file(struct buf *out, const struct right_sizing *advice);
 json_t *right_sizing_json(const struct right_sizing *advice);
 
-/* Disks, likewise. False: there is too little history. */
+/* The request and the forecast for a host's disk. right_sizing_disk() returns false if there is too little history. */
 struct get_history right_sizing_disk_query(int64_t now_ms, struct arena *mem);
 bool right_sizing_disk(struct capacity_full *ret, const struct history_values *response,
                        struct arena *mem);

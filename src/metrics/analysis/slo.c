@@ -7,7 +7,7 @@
 
 #define COST_TAG            "cost"
 #define COST_MAX            1000000000.0
-#define DEFAULT_IN_TIME_PPM 990000 /* for a service without an SLO of availability */
+#define DEFAULT_IN_TIME_PPM 990000 /* for a service without an availability SLO */
 /* Per span. A step counts in full even if the cluster is younger, so long steps would exaggerate a short outage. */
 #define STEPS 1440
 
@@ -23,7 +23,7 @@ struct get_history slo_query(const char *pattern, uint32_t span, int64_t now_ms,
                                 .step_ms = (uint32_t)(sla_spans[span].ms / STEPS)};
 }
 
-/* Over all series whose names have that prefix and suffix. */
+/* Evaluates all series whose names have this prefix and suffix. */
 static struct sla_kept evaluate_span(const struct slo_input *input, uint32_t span,
                                      const char *prefix, const char *suffix, uint32_t objective_ppm,
                                      struct arena *mem)

@@ -25,7 +25,7 @@ struct slo_input {
     struct slo_history spans[SLA_SPANS];
 };
 
-/* The request for one of those series over sla_spans[span], without its `node`. */
+/* Returns the request for one of the series above over sla_spans[span]. The caller sets `node`. */
 struct get_history slo_query(const char *pattern, uint32_t span, int64_t now_ms, struct arena *mem);
 
 /* The result borrows `name`. `mem` is for temporary data. */

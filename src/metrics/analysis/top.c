@@ -9,7 +9,7 @@
 
 #define RECENT_MS 30000
 
-/* What an instance uses, and what its application reports (docs/guides/operate/monitoring.md). */
+/* An instance's resource usage, and the metrics that its application reports (docs/guides/operate/monitoring.md). */
 static const struct top_metric {
     const char *name, *title, *json_name;
     enum figure_unit unit;

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #define SILENT_S (2 * 86400u)
-#define FINE     .02f /* a novelty of so much counts one */
+#define FINE     .02f /* the novelty that scores 1 */
 #define HOUR_S   3600u
 
 void anomaly_init(struct anomaly *o, uint32_t step_s)
@@ -13,7 +13,7 @@ void anomaly_init(struct anomaly *o, uint32_t step_s)
     minutes_init(&o->next, step_s, 1);
 }
 
-/* In square roots, as all that is counted: how new the value is. */
+/* Scores the novelty of a value. Like the forecast, it works on square roots. */
 static float look_at_value(struct anomaly *o, uint64_t at_s, float root)
 {
     float near, share = novelty_add(&o->value, (uint32_t)(at_s / HOUR_S), root,
@@ -23,7 +23,7 @@ static float look_at_value(struct anomaly *o, uint64_t at_s, float root)
     return log2f(1 + share / FINE);
 }
 
-/* How new the mean of the last misses is. */
+/* Scores the novelty of the mean of the recent forecast errors. */
 static float look_at_misses(struct anomaly *o, uint64_t at_s)
 {
     float sum = 0, near;

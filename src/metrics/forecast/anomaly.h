@@ -2,30 +2,30 @@
 #define KITH_FORECAST_ANOMALY_H
 /*
  * Anomaly detection for a metric, on 5-minute means. An anomaly is a value unlike any of the last four weeks, or an
- * hour that was further above or below the expected level than any in that time.
+ * hour that was further above or below the forecast than any in that time.
  *
- * All metrics have the same threshold. After an alarm it is silent for ANOMALY_QUIET steps, unless the anomaly gets
- * worse. In the first two days everything is new, so it reports nothing.
+ * All metrics have the same threshold. After an alarm, further alarms are suppressed for ANOMALY_QUIET steps, unless
+ * the anomaly gets worse. There are no alarms in the first two days, when every value is new.
  */
 #include "metrics/forecast/minutes.h"
 #include "metrics/forecast/novelty.h"
 
 #define ANOMALY_STEP_S 300u
 #define ANOMALY_QUIET  100u /* steps */
-#define ANOMALY_MISSES 12u  /* whose mean is looked at */
+#define ANOMALY_MISSES 12u  /* number of forecast errors that are averaged */
 
 struct anomaly {
     struct minutes next;
     struct novelty value, miss;
     float misses[ANOMALY_MISSES];
     uint32_t misses_n;
-    uint64_t begin_s, alarm_s; /* 0: none yet */
+    uint64_t begin_s, alarm_s; /* times of the first value and of the last alarm; 0 if none */
     float worst;               /* score of the last alarm */
-    /* After anomaly_add(): */
-    float score; /* from ANOMALY_ALARM on it is odd */
-    double
-        expected; /* what the value was to be; it was the hour that is odd, not the value, when `as_a_whole` */
-    double near; /* the nearest that there had been */
+    /* Results of anomaly_add(): */
+    float score;     /* anomalous at ANOMALY_ALARM or above */
+    double expected; /* the forecast for this value */
+    double near;     /* the nearest value seen before */
+    /* The last hour as a whole is more anomalous than the single value. */
     bool as_a_whole;
 };
 
@@ -33,10 +33,10 @@ struct anomaly {
 
 void anomaly_init(struct anomaly *o, uint32_t step_s);
 
-/* The mean of the step that begins then. True: an alarm. */
+/* Adds the mean of the step that starts at `at_s`. Returns true for an alarm. */
 bool anomaly_add(struct anomaly *o, uint64_t at_s, double value);
 
-/* There was such a value: of a time before the first anomaly_add(), in order. */
+/* Adds a past value without evaluating it. Call in time order, before the first anomaly_add(). */
 void anomaly_recall(struct anomaly *o, uint64_t at_s, double value);
 
 #endif

@@ -7,13 +7,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define ROOM  1.15 /* over what was used */
+#define ROOM  1.15 /* factor on the measured usage */
 #define DAY   24u
 #define WEEK  (7 * DAY)
-#define BAND  1.28 /* deviations: 8 of 10 values lie within */
+#define BAND  1.28 /* standard deviations that bound an 80 % interval */
 #define LEAST (2 * WEEK)
 
-/* ---- what it needs ---- */
+/* ---- CPU and memory ---- */
 
 static int by_size(const void *a, const void *b)
 {
@@ -22,7 +22,7 @@ static int by_size(const void *a, const void *b)
     return x < y ? -1 : x > y;
 }
 
-/* Those that were measured; *ret_n of them, on the heap. */
+/* Returns the values without gaps. The caller frees the array. */
 static double *known_of(const uint64_t *values, size_t n, size_t *ret_n)
 {
     double *ret = mem_alloc((n + 1) * sizeof(*ret));
@@ -61,12 +61,12 @@ uint64_t capacity_memory(const uint64_t *used, size_t n)
 
 /* ---- disks ---- */
 
-struct growth { /* a day */
+struct growth { /* per day */
     double mean, deviation;
     double days;
 };
 
-/* Days that follow each other belong together: their deviation counts for more. */
+/* Consecutive days are correlated, so the deviation is widened by the lag-1 autocorrelation. */
 static struct growth growth_of(const double *free_bytes, size_t n)
 {
     struct growth g = {.days = (double)(n - 1)};
@@ -87,7 +87,7 @@ static struct growth growth_of(const double *free_bytes, size_t n)
     return g;
 }
 
-/* The first day on which so much is written, at `side` deviations from the mean. */
+/* Finds by bisection the day on which `left` bytes are used up, for growth `side` standard deviations from the mean. */
 static uint32_t day_of(const struct growth *g, double left, double side)
 {
     double low = 0, high = CAPACITY_DAYS_MOST;
@@ -119,7 +119,7 @@ bool capacity_full_in(const uint64_t *free_bytes, size_t days, struct capacity_f
     return enough;
 }
 
-/* ---- what its course is like ---- */
+/* ---- usage patterns ---- */
 
 static double mean_of(const double *y, size_t n)
 {
@@ -130,7 +130,7 @@ static double mean_of(const double *y, size_t n)
     return sum / (double)n;
 }
 
-/* How alike values are that lie so far apart: 0 for not at all, 1 for the same course. */
+/* Returns the autocorrelation at `lag`: 0 for none, 1 for an exact repetition. */
 static double alike_after(const double *y, size_t n, size_t apart)
 {
     double mean = mean_of(y, n), all = 1e-9, together = 0;
@@ -142,7 +142,8 @@ static double alike_after(const double *y, size_t n, size_t apart)
     return together / (double)(n - apart) / (all / (double)n);
 }
 
-/* Nearly every later day is above an earlier one, or below; and it matters. */
+/* Detects a trend, up or down, in the daily means. Kendall's tau must be at least 0.5 in size, and the Theil-Sen
+ * slope must amount to 20 % of the mean over the period. */
 static bool is_growing(const double *y, size_t n, double *ret_slope)
 {
     size_t days = n / DAY, pairs = 0;

@@ -11,22 +11,22 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define CAPACITY_LEAST     288u /* values of 5 minutes: a day. With fewer nothing is advised */
-#define CAPACITY_DAYS      7u   /* likewise, of what is free on a disk */
+#define CAPACITY_LEAST     288u /* one day of 5-minute values; fewer give no estimate */
+#define CAPACITY_DAYS      7u   /* days of disk growth that an estimate needs */
 #define CAPACITY_DAYS_MOST 3660u
 
-/* METRIC_NONE: too little is known. */
+/* These return METRIC_NONE if there is too little history. */
 uint64_t capacity_cpu(const uint64_t *used, size_t n);
 uint64_t capacity_memory(const uint64_t *used, size_t n);
 
-struct capacity_full { /* days from the last value on; CAPACITY_DAYS_MOST: later, or never */
-    uint32_t soonest, likely, latest; /* 8 of 10 times it lies between the outer two */
+struct capacity_full { /* days after the last value; CAPACITY_DAYS_MAX means later or never */
+    uint32_t soonest, likely, latest; /* `soonest` and `latest` bound the 80 % interval */
 };
-/* Of what was free at the end of each day. False: too little is known. */
+/* `free_bytes` has one value per day. Returns false if there is too little history. */
 bool capacity_full_in(const uint64_t *free_bytes, size_t days, struct capacity_full *ret);
 
 enum capacity_kind {
-    CAPACITY_UNKNOWN, /* less than two weeks are known */
+    CAPACITY_UNKNOWN, /* less than two weeks of history */
     CAPACITY_STEADY,
     CAPACITY_DAILY,
     CAPACITY_WEEKLY,
@@ -34,7 +34,7 @@ enum capacity_kind {
     CAPACITY_BURSTY,
     CAPACITY_IRREGULAR,
 };
-/* What its course is like, by means of each hour. */
+/* Classifies the usage pattern from hourly means. */
 enum capacity_kind capacity_kind(const uint64_t *hours, size_t n);
 const char *capacity_kind_name(enum capacity_kind kind);
 

@@ -9,7 +9,7 @@
 struct model {
     size_t lags_n;
     size_t lags[RIDGE_MAX - 1];
-    double first[RIDGE_MAX - 1]; /* what their weights are drawn towards */
+    double first[RIDGE_MAX - 1]; /* the weights that regularization shrinks towards */
     double pull;
 };
 
@@ -26,10 +26,10 @@ static const struct model daily = {
     .pull = 3,
 };
 
-struct scaled { /* mean 0 and spread 1, and what comes after */
+struct scaled { /* the series standardized to mean 0 and deviation 1, followed by its forecast */
     double z[HOURS_MOST + HOURS_AHEAD];
     size_t n;
-    bool logs; /* all were positive: what grows, grows by a share */
+    bool logs; /* all values were positive, so logarithms are used and growth is multiplicative */
     double mean, spread, least, most;
 };
 
@@ -43,7 +43,7 @@ static two load(const double *at)
     return ret;
 }
 
-/* In four sums side by side: a processor adds to them at once. */
+/* Uses four independent sums, which the CPU can add in parallel. */
 static double product(const double *a, const double *b, size_t n)
 {
     two low = {0}, high = {0};
@@ -77,12 +77,12 @@ static void scale(struct scaled *s, const double *means, size_t n)
 
     for (size_t i = 0; i < n; i++) {
         s->z[i] *= share;
-        s->least = s->z[i] < s->least ? s->z[i] : s->least; /* fmin() is a call for each */
+        s->least = s->z[i] < s->least ? s->z[i] : s->least; /* fmin() would cost a call per value */
         s->most = s->z[i] > s->most ? s->z[i] : s->most;
     }
 }
 
-/* Of two columns that follow the two before by one hour: all but the ends is the same sum. */
+/* Derives the dot product of two columns from that of the columns with one hour less lag. Only the end terms differ. */
 static double moved_on(double before, const double *a, const double *b, size_t rows)
 {
     return before + a[0] * b[0] - a[rows] * b[rows];
@@ -93,7 +93,8 @@ static bool follows(const struct model *m, size_t column)
     return column > 1 && m->lags[column - 1] == m->lags[column - 2] + 1;
 }
 
-/* The columns are the series itself, moved by each lag: no row is ever made. The first one is all 1. */
+/* Builds the normal equations without a design matrix: each column is the series shifted by a lag. Column 0 is all
+ * ones. */
 static void fit(const struct model *m, const struct scaled *s, double *ret_b)
 {
     double a[RIDGE_CELLS(RIDGE_MAX)], c[RIDGE_MAX], rest[HOURS_MOST], ones[HOURS_MOST];
@@ -105,7 +106,7 @@ static void fit(const struct model *m, const struct scaled *s, double *ret_b)
         ones[i] = 1;
         rest[i] = s->z[begin + i];
     }
-    ones[rows] = 1; /* as moved_on() looks at it */
+    ones[rows] = 1; /* shift_dot_product() reads this element */
     for (size_t k = 1; k < n; k++) {
         columns[k] = s->z + begin - m->lags[k - 1];
         for (size_t i = 0; i < rows && m->first[k - 1] != 0; i++)
@@ -113,7 +114,7 @@ static void fit(const struct model *m, const struct scaled *s, double *ret_b)
     }
     for (size_t i = 0; i < n; i++) {
         for (size_t k = 0; k <= i; k++, cell++) {
-            size_t before = k ? k - 1 : 0; /* the first column moved on is itself */
+            size_t before = k ? k - 1 : 0; /* shifting column 0 leaves it unchanged */
 
             *cell = follows(m, i) && (!k || follows(m, k))
                         ? moved_on(a[RIDGE_CELLS(i - 1) + before], columns[i], columns[k], rows)
@@ -124,7 +125,8 @@ static void fit(const struct model *m, const struct scaled *s, double *ret_b)
     ridge_solve(a, c, (unsigned)n, m->pull, ret_b);
 }
 
-/* Each hour from those before, which may be expected ones themselves: never far from what there has been. */
+/* Forecasts each hour from the preceding ones, including forecast ones. Values are clamped close to the observed
+ * range. */
 static void go_on(const struct model *m, struct scaled *s, const double *b, double *ret_next)
 {
     for (size_t h = 0; h < HOURS_AHEAD; h++) {

@@ -9,10 +9,10 @@
 #include <stddef.h>
 
 #define HOURS_AHEAD 48
-#define HOURS_MOST  504 /* that are looked at: the last ones */
-#define HOURS_LEAST 24  /* with fewer nothing can be said */
+#define HOURS_MOST  504 /* only this many recent hours are used */
+#define HOURS_LEAST 24  /* fewer hours give no forecast */
 
-/* Means of an hour, none missing. The first of ret_next is the hour after the last. False: too few are known. */
+/* `means` are hourly, without gaps. ret_next[0] is the hour after the last one. Returns false if there are too few. */
 bool hours_forecast(const double *means, size_t n, double ret_next[HOURS_AHEAD]);
 
 #endif

@@ -7,12 +7,12 @@
 #define DAY_S  86400u
 #define WEEK_S (7 * DAY_S)
 
-#define KEEP      0.9998 /* of what was learnt, with each value */
-#define PULL      10     /* towards "it stays as it is" */
-#define STEEPEST  20     /* a feature, in usual steps */
-#define FARTHEST  8      /* likewise a step to learn from */
+#define KEEP      0.9998 /* forgetting factor, applied with each value */
+#define PULL      10     /* regularizes towards predicting no change */
+#define STEEPEST  20     /* clamp for a feature, in units of `scale` */
+#define FARTHEST  8      /* clamp for a training target, in the same units */
 #define LEAST     1e-6f
-#define FORGOTTEN 30 /* steps of a gap after which means begin anew */
+#define FORGOTTEN 30 /* a longer gap, in steps, resets the averages */
 
 void minutes_init(struct minutes *m, uint32_t step_s, uint32_t ahead)
 {
@@ -73,7 +73,7 @@ static void learn(struct minutes *m, uint64_t step, float root)
     widen(m, m->miss);
 }
 
-/* ---- what is known of now ---- */
+/* ---- forecasting ---- */
 
 static void begin(struct minutes *m, float root)
 {
@@ -94,7 +94,7 @@ static void follow(struct minutes *m, float root)
     m->slow += (root - m->slow) / 30;
 }
 
-/* How much higher it usually is then than now, and how much higher that is than the value of now. */
+/* Sets two features: the profile's level at the horizon minus its level now, and minus the current value. */
 static void compare(const struct minutes *m, const struct profile *p, uint64_t at_s, float root,
                     float *x)
 {

@@ -15,35 +15,36 @@
 #define MINUTES_FEATURES  9
 #define MINUTES_AHEAD_MAX 15 /* steps */
 
-struct minutes_guess { /* until its time has come */
-    uint32_t step;     /* that it was made in, its lower half; 0: none */
+struct minutes_guess { /* kept until the predicted step arrives */
+    uint32_t step;     /* low 32 bits of the step in which it was made; 0 if unused */
     float x[MINUTES_FEATURES], root, scale, guess;
 };
 
 struct minutes {
-    uint32_t step_s, ahead; /* steps */
-    uint64_t step;          /* of the last value; 0: there was none */
+    uint32_t step_s, ahead; /* step length; forecast horizon in steps */
+    uint64_t step;          /* step of the last value; 0 if there was none */
     uint32_t values;
-    float root, quick, middle, slow; /* the last value, and means over about 3, 8 and 30 */
-    float scale;                     /* how much a value usually differs from the one before */
-    float error, reach; /* of guesses: mean size, and how many of these 9 of 10 values stay below */
+    /* Square roots: the last value, and EWMAs over about 3, 8 and 30 steps. */
+    float root, quick, middle, slow;
+    float scale; /* mean absolute difference between consecutive roots */
+    /* Mean absolute forecast error, and the multiple of it that gives the p90. */
+    float error, reach;
     struct profile day, week;
     double a[RIDGE_CELLS(MINUTES_FEATURES)], c[MINUTES_FEATURES];
     struct minutes_guess past[MINUTES_AHEAD_MAX + 1];
-    /* After minutes_add(): */
-    double next, high; /* the value `ahead` steps on; 9 of 10 are not above `high` */
-    float
-        miss; /* how far this value's root was above what had been expected; 0: nothing had been */
+    /* Results of minutes_add(): */
+    double next, high; /* the forecast `ahead` steps from now, and its p90 */
+    float miss;        /* the last value's root minus its forecast; 0 if there was no forecast */
 };
 
-/* Of values every step_s, the one `ahead` steps after the last: up to MINUTES_AHEAD_MAX. */
+/* Values arrive every `step_s`. The horizon `ahead` is 1 to MINUTES_AHEAD_MAX steps. */
 void minutes_init(struct minutes *m, uint32_t step_s, uint32_t ahead);
 
-/* The value of the step that this time (since 1970) lies in. One of the same step as before, or of an earlier one, is
- * of a clock that was set back: then all begins anew but what was learnt. */
+/* Adds the value of the step that contains `at_s` (Unix time). A repeated or earlier step means that the clock was
+ * set back: the averages and pending forecasts are reset, but the learned model is kept. */
 void minutes_add(struct minutes *m, uint64_t at_s, double value);
 
-/* Only what is usual: of a time before that of the first minutes_add(), in order. */
+/* Adds a past value only to the daily and weekly profiles. Call in time order, before the first minutes_add(). */
 void minutes_recall(struct minutes *m, uint64_t at_s, double value);
 
 #endif

@@ -11,7 +11,7 @@ static void begin(struct novelty *n, float value)
     n->least = n->most = value;
 }
 
-/* What was visited long ago is forgotten. */
+/* Advances to `span`, expiring old hits. */
 static void pass(struct novelty *n, uint32_t span)
 {
     uint32_t by = span - n->span;
@@ -21,7 +21,7 @@ static void pass(struct novelty *n, uint32_t span)
     n->span = span;
 }
 
-/* Twice as wide, upwards or downwards: two parts become one. */
+/* Doubles the range upwards or downwards, merging pairs of buckets. */
 static void widen(struct novelty *n, bool up)
 {
     uint8_t left[NOVELTY_PARTS] = {0};
@@ -42,7 +42,7 @@ static bool is_seen(const struct novelty *n, int i)
     return i >= 0 && i < NOVELTY_PARTS && n->left[i];
 }
 
-/* How many parts away the nearest is that was visited lately; with its side: below 0 is lower. NOVELTY_PARTS: none. */
+/* Returns the signed distance to the nearest recently hit bucket, or NOVELTY_BUCKETS if there is none. */
 static int nearest(const struct novelty *n, int at)
 {
     for (int away = 0; away < NOVELTY_PARTS; away++) {
@@ -60,7 +60,7 @@ float novelty_add(struct novelty *n, uint32_t hour, float value, float range, fl
 
     if (first)
         begin(n, value);
-    /* After a clock was set back the visits of then count from now on. */
+    /* If the clock was set back, existing hits age from the new time. */
     n->span = first || hour / NOVELTY_SPAN < n->span ? hour / NOVELTY_SPAN : n->span;
     pass(n, hour / NOVELTY_SPAN);
     while (value < n->low || value >= n->low + n->part * NOVELTY_PARTS)

@@ -12,23 +12,22 @@
 struct profile {
     uint32_t period_s;
     uint16_t parts;
-    uint16_t now;   /* the part that is being added to */
-    uint32_t now_n; /* values in it; 0: none */
-    float now_sum;  /* of these */
-    uint8_t plain;  /* a part is the plain mean of its first so many periods, */
-    float weight;   /* later each new one counts so much */
-    uint8_t seen[PROFILE_PARTS_MAX /
-                 2]; /* periods that each part was seen in, up to 15: two in a byte */
+    uint16_t now;   /* the interval being accumulated */
+    uint32_t now_n; /* number of values accumulated */
+    float now_sum;  /* their sum */
+    uint8_t plain;  /* an interval uses the arithmetic mean for its first `plain` periods */
+    float weight;   /* EWMA weight of each later period */
+    uint8_t seen[PROFILE_PARTS_MAX / 2]; /* periods seen per interval, capped at 15; 4 bits each */
     float mean[PROFILE_PARTS_MAX];
 };
 
 void profile_init(struct profile *p, uint32_t period_s, unsigned parts, unsigned plain,
                   float weight);
 
-/* At this time since 1970; times go forward. */
+/* `at_s` is Unix time, and should not decrease. */
 void profile_add(struct profile *p, uint64_t at_s, float value);
 
-/* False: nothing was seen at this time of the day or week yet. */
+/* Returns false if there is no data for this time of the day or week yet. */
 bool profile_read(const struct profile *p, uint64_t at_s, float *ret);
 
 #endif

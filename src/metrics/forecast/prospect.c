@@ -12,17 +12,17 @@
 #define DAY_S    86400u
 
 #define DAY_MINUTES  1440u
-#define PAST_MINUTES (2 * DAY_MINUTES - 2) /* as far back as minutes are kept */
+#define PAST_MINUTES (2 * DAY_MINUTES - 2) /* the retention of 1-minute values */
 #define USUAL_STEP_S 300u
-#define USUAL_STEPS                                                                                \
-    (6 * DAY_S / USUAL_STEP_S - 2) /* before these, likewise: they show what days are like */
-#define LATE_MINUTES 10            /* after which the last value says nothing of now */
-#define LEAST_JUDGED 60            /* values; fewer show nothing */
-#define LONG_GAP     24            /* hours that cannot be filled in from the day before */
+/* The retained 5-minute values before that, which seed the daily and weekly profiles. */
+#define USUAL_STEPS  (6 * DAY_S / USUAL_STEP_S - 2)
+#define LATE_MINUTES 10 /* an older last value gives no forecast */
+#define LEAST_JUDGED 60 /* samples needed to report accuracy */
+#define LONG_GAP     24 /* hours; a gap this long cannot be filled from the previous day */
 
 const uint32_t prospect_ahead_s[PROSPECT_MINUTES] = {1 * MINUTE_S, 5 * MINUTE_S, 15 * MINUTE_S};
 
-/* The largest that the history can say is far below UINT64_MAX. */
+/* Rounds and clamps. The history's largest value is far below UINT64_MAX. */
 static uint64_t whole(double value)
 {
     return !(value > 0) ? 0 : value < 1e18 ? (uint64_t)(value + .5) : (uint64_t)1e18;
@@ -35,7 +35,7 @@ static uint32_t thousandths(double part, double of)
     return !(share >= 0) ? PROSPECT_UNKNOWN : share < 1e6 ? (uint32_t)(share + .5) : 1000000;
 }
 
-/* All columns side by side, `steps` values each, up to `to_s`. */
+/* Reads about `steps` values per column, ending at `to_s`. The caller frees *ret. */
 static struct window read_back(const struct history *h, const uint32_t *columns, size_t n,
                                uint64_t to_s, uint32_t step_s, uint32_t steps, uint64_t now_s,
                                uint64_t **ret)
@@ -51,7 +51,7 @@ static struct window read_back(const struct history *h, const uint32_t *columns,
 
 /* ---- minutes ---- */
 
-struct judged { /* of the next minute, over the last day */
+struct judged { /* of the 1-minute forecast, over the last day */
     double off, naive;
     uint32_t n, covered, values;
 };
@@ -71,7 +71,7 @@ static void judge(struct judged *j, const uint64_t *values, uint32_t i, const st
     j->n++;
 }
 
-/* Through the past as if it happened now, each value judged before it is learnt from. */
+/* Replays the history. Each value is scored before the model learns from it. */
 static void go_through(struct minutes *m, const struct window *usual, const uint64_t *usual_values,
                        const struct window *w, const uint64_t *values, struct judged *j)
 {
@@ -115,7 +115,8 @@ static void read_minutes(const struct window *usual, const uint64_t *usual_value
 
 /* ---- hours ---- */
 
-/* After the last long gap; what else is missing is as the day before, or as the hour before it. */
+/* Copies the values after the last long gap. Shorter gaps are filled from the previous day, or else from the
+ * previous hour. */
 static size_t without_gaps(const uint64_t *values, size_t n, double *ret)
 {
     size_t missing = LONG_GAP, known = 0;

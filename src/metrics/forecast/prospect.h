@@ -16,19 +16,20 @@
 
 extern const uint32_t prospect_ahead_s[PROSPECT_MINUTES]; /* 1, 5 and 15 minutes */
 
-struct prospect { /* values as the history has them */
+struct prospect { /* in the units of the history */
     uint64_t minutes[PROSPECT_MINUTES];
-    uint64_t high[PROSPECT_MINUTES]; /* 9 of 10 are not above it */
-    uint32_t minutes_n;              /* 0: nothing was measured in the last minutes */
-    uint64_t hours[HOURS_AHEAD];     /* means, from hours_from_s on; the first may have begun */
-    uint32_t hours_n;                /* 0: less than a day is known */
+    uint64_t high[PROSPECT_MINUTES]; /* p90 of each forecast */
+    uint32_t minutes_n;              /* 0 if there is no recent measurement */
+    /* Hourly means from hours_from_s on; the first hour may be in progress. */
+    uint64_t hours[HOURS_AHEAD];
+    uint32_t hours_n; /* 0 if there is less than a day of history */
     uint64_t hours_from_s;
-    /* In the last day, in thousandths; PROSPECT_UNKNOWN: it is too short, or nothing ever changes. */
-    uint32_t
-        error; /* mean error of the next minute, beside that of taking the value of a day before */
-    uint32_t covered; /* of the values were not above `high` */
-    uint32_t
-        hours_error; /* of the last 48 hours, as they were expected before them; beside the same */
+    /* Accuracy, in thousandths. SERIES_FORECAST_UNKNOWN if the history is too short or constant. */
+    /* 1-minute error over the last day, relative to that of repeating the previous day. */
+    uint32_t error;
+    uint32_t covered; /* fraction of the last day's values at or below `high` */
+    /* Error of the forecast for the last 48 hours, relative to the same baseline. */
+    uint32_t hours_error;
 };
 
 void prospect_read(const struct history *h, const uint32_t *columns, size_t n, uint64_t now_s,

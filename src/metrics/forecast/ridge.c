@@ -2,7 +2,7 @@
 
 #include <math.h>
 
-#define LEAST 1e-9 /* of a pivot: rows that say the same leave none */
+#define LEAST 1e-9 /* collinear data would give a zero pivot */
 
 void ridge_add(double *restrict a, double *restrict c, unsigned n, const double *restrict x,
                double y, double keep)

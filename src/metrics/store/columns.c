@@ -9,7 +9,7 @@ static struct bytes name_of(const struct layout_entry *e)
     return bytes_of(e->name, e->name_len);
 }
 
-/* Where the name stands in by_name, or would. */
+/* Returns the name's position or insertion point in by_name. */
 static uint32_t place_of(const struct columns *c, struct bytes name)
 {
     uint32_t low = 0, high = c->count;
@@ -80,7 +80,7 @@ static bool is_in_use(const struct columns *c, uint32_t column, uint32_t number)
     return c->seen[column] && c->seen[column] + 1 >= number;
 }
 
-/* A free one, else the one that was written the longest ago. */
+/* Returns a free column, or else the least recently written one that is not in use. */
 static uint32_t choose(const struct columns *c, uint32_t number)
 {
     uint32_t best = COLUMNS_NONE;

@@ -6,18 +6,19 @@
 #define COLUMNS_NONE UINT32_MAX
 
 struct columns {
-    struct layout_entry *entries; /* the file's */
+    struct layout_entry *entries; /* points into the file */
     uint32_t max, count;
-    uint16_t *by_name; /* columns that are taken, in the order of their names */
-    uint32_t *seen;    /* of each column: the number of the first ring's row that it was in last */
+    uint16_t *by_name; /* the columns in use, sorted by name */
+    uint32_t *seen;    /* per column: the last row of ring 0 that it was written in */
 };
 
-void columns_init(struct columns *c, const struct layout *l); /* damaged entries are free again */
+/* Frees the columns of damaged entries. */
+void columns_init(struct columns *c, const struct layout *l);
 void columns_deinit(struct columns *c);
 
 uint32_t columns_find(const struct columns *c, struct bytes name);
-/* For a series that has none: free, or of whoever has not been seen since the row before `number`. COLUMNS_NONE: all
- * are in use. */
+/* Assigns a column to a new series: a free one, or one that was written neither in row `number` nor in the previous
+ * row. Returns COLUMNS_NONE if there is none. */
 uint32_t columns_take(struct columns *c, const struct history_point *p, uint32_t number,
                       const uint32_t since[LAYOUT_RINGS]);
 

@@ -82,7 +82,7 @@ static bool is_of_step(const struct history *h, unsigned ring, uint32_t number, 
     return number && m->number == number && m->step == step;
 }
 
-/* The row goes on that was added last, or another begins. */
+/* Returns the number of the newest row if it covers `wall_s`, or else the next number. */
 static uint32_t row_for(const struct history *h, unsigned ring, uint64_t wall_s)
 {
     uint32_t newest = h->newest[ring];
@@ -106,7 +106,7 @@ static void put(struct history *h, uint32_t column, const struct history_point *
     h->file.entries[column].last = day;
 }
 
-/* Those that have their columns first, so that no newcomer takes one of them. */
+/* Writes the existing series first, so that a new series cannot evict one of them. */
 static size_t put_all(struct history *h, const struct history_point *points, size_t n,
                       const uint32_t numbers[LAYOUT_RINGS], uint32_t day)
 {
@@ -159,8 +159,8 @@ static void make_row(struct history *h)
     }
 }
 
-/* Of the first ring's rows of the same longer step, back from the newest: a step of one ring is within one of the
- * next. */
+/* Recomputes the current row of each coarser ring from the rows of ring 0, going back from the newest. Each ring's
+ * step lies within a step of the next, so the sums carry over. */
 static void write_longer(struct history *h, const uint32_t numbers[LAYOUT_RINGS], uint64_t wall_s)
 {
     uint32_t number = numbers[0], step_s = h->file.shape.rings[0].step_s;

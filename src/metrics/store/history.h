@@ -19,18 +19,19 @@ struct history;
 extern const struct layout_shape history_shape; /* 500 series in 20 MiB, up to 60 days */
 
 struct history_point {
-    struct bytes series; /* its name: up to LAYOUT_NAME_MAX bytes; longer ones are refused */
-    uint64_t value;      /* METRIC_NONE: none now, and its column stays */
-    uint8_t unit;        /* kept with the name for the caller */
-    bool adds_up;        /* in a longer step its values are added, else their mean is taken */
+    struct bytes series; /* the name; refused if longer than LAYOUT_NAME_MAX bytes */
+    uint64_t value;      /* METRIC_NONE records a gap, but keeps the column */
+    uint8_t unit;        /* opaque; stored with the name */
+    bool adds_up;        /* coarser steps hold the sum instead of the mean */
 };
 
-/* `memory` is used until history_close(), and aligned for any type. 0, LAYOUT_FOREIGN or LAYOUT_OTHER_VERSION. */
+/* `memory` must be aligned for any type, and is borrowed until history_close(). Returns 0, LAYOUT_FOREIGN or
+ * LAYOUT_OTHER_VERSION. */
 int history_open(struct history **ret, void *memory, size_t bytes);
-void history_close(struct history *h); /* NULL: nothing */
+void history_close(struct history *h); /* accepts NULL */
 
-/* What was measured at this time (seconds since 1970). Points of a step that was added to already replace those.
- * Returns how many had no room. */
+/* Adds measurements taken at `wall_s` (Unix time). A point replaces an earlier one of its series in the same step.
+ * Returns the number of points refused for an invalid name or for lack of a column. */
 size_t history_add(struct history *h, uint64_t wall_s, const struct history_point *points,
                    size_t n);
 
@@ -40,7 +41,7 @@ struct history_series {
     uint8_t unit;
 };
 
-/* In the order of their names: begin with *at 0. False: no more. */
+/* Iterates over the series by name. Start with *at = 0. Returns false at the end. */
 bool history_next(const struct history *h, uint32_t *at, struct history_series *ret);
 
 #endif

@@ -1,14 +1,14 @@
 #ifndef KITH_HISTORY_INTERNAL_H
 #define KITH_HISTORY_INTERNAL_H
-/* What writing (history.c) and reading (window.c) share. */
+/* State shared by the writer (history.c) and the reader (window.c). */
 #include "metrics/store/columns.h"
 
 struct history {
     struct layout file;
     struct columns columns;
-    uint32_t newest[LAYOUT_RINGS]; /* number of the row that was added last; 0: none */
-    uint32_t *row;                 /* one that is being made */
-    uint64_t *sums;                /* of each column, over the rows of a longer step */
+    uint32_t newest[LAYOUT_RINGS]; /* number of each ring's newest row; 0 if it is empty */
+    uint32_t *row;                 /* the row being built */
+    uint64_t *sums;                /* per column, over the rows of one coarser step */
     uint32_t *counts;
 };
 

@@ -3,16 +3,16 @@
 #include <string.h>
 
 #define MAGIC      0x6b69746868697374u /* "kithhist", lowest byte last */
-#define HEAD_BYTES 4096u               /* so that rows begin with a page, as far as they can */
+#define HEAD_BYTES 4096u               /* a full page, so that the data after it is page-aligned */
 
 struct head {
     uint64_t magic;
     uint32_t version;
     struct layout_shape shape;
-    uint32_t sum; /* over what stands before it */
+    uint32_t sum; /* covers the preceding fields */
 };
 
-/* Finds what was cut off, mixed up or turned over; nobody is kept from making a right one. */
+/* Detects truncation, reordering and bit flips. It is not cryptographic. */
 static uint32_t sum_of(uint32_t begin, const void *data, size_t bytes)
 {
     uint64_t sum = begin ^ 0x9e3779b97f4a7c15u;
@@ -137,7 +137,7 @@ bool layout_row_is_whole(const struct layout *l, unsigned ring, uint32_t number)
            m->row_sum == row_sum(l, ring, number);
 }
 
-/* A process that is killed between two writes leaves them in this order; a signal cannot part what the fences hold. */
+/* The fences keep the compiler from reordering the writes, so a process that is killed leaves them in program order. */
 void layout_row_opens(const struct layout *l, unsigned ring, uint32_t number)
 {
     layout_mark(l, ring, number)->row_sum++;

@@ -23,7 +23,7 @@
 #define LAYOUT_COLUMNS_MAX 4096u
 #define LAYOUT_ROWS_MAX    65536u
 
-/* Each ring's step is a multiple of the one's before, and the first reaches over a step of the last. */
+/* Each ring's step is a multiple of the previous ring's, and ring 0 spans more than one step of the last ring. */
 struct layout_shape {
     uint32_t columns;
     struct {
@@ -32,47 +32,49 @@ struct layout_shape {
 };
 
 struct layout_entry {
-    uint32_t last;                /* step of the last ring in which it was written last */
-    uint32_t sum;                 /* over what follows, which stays as it is */
-    uint32_t since[LAYOUT_RINGS]; /* rows of a lower number are of whoever had the column before */
-    uint8_t unit;                 /* the caller's */
-    uint8_t adds_up;              /* a longer step has the sum, not the mean */
+    uint32_t last; /* time of the last write, in steps of the last ring */
+    uint32_t sum;  /* covers the following fields, which never change */
+    /* Rows with a lower number belong to the column's previous series. */
+    uint32_t since[LAYOUT_RINGS];
+    uint8_t unit;    /* opaque */
+    uint8_t adds_up; /* coarser steps hold the sum instead of the mean */
     uint8_t reserved[2];
-    uint8_t name_len; /* 0: nobody has the column */
+    uint8_t name_len; /* 0 if the column is free */
     char name[LAYOUT_NAME_MAX];
 };
 
 struct layout_mark {
-    uint32_t number; /* counts up from 1 with each row of the ring; 0: none is there */
+    uint32_t number; /* sequence number within the ring, from 1; 0 if the row is unused */
     uint32_t step;   /* time since 1970, in steps of the ring */
-    uint32_t sum;    /* over both */
+    uint32_t sum;    /* covers `number` and `step` */
     uint32_t row_sum;
 };
 
-struct layout { /* where its parts are; of the memory that it was made for */
+struct layout { /* pointers into the file's memory */
     struct layout_shape shape;
     struct layout_entry *entries;
     struct layout_mark *marks[LAYOUT_RINGS];
     uint32_t *rows[LAYOUT_RINGS];
 };
 
-/* 0: there can be no such file. */
+/* Returns the file size, or 0 if the shape is invalid. */
 size_t layout_bytes(const struct layout_shape *shape);
 
-/* An empty one, in memory that is aligned for any type and zeroed. */
+/* Initializes an empty file. `memory` must be zeroed, and aligned for any type. */
 void layout_make(void *memory, const struct layout_shape *shape);
 
 enum { LAYOUT_FOREIGN = 1, LAYOUT_OTHER_VERSION = 2 };
-/* 0: *ret points into the memory; LAYOUT_FOREIGN: it is none, or damaged at its head; LAYOUT_OTHER_VERSION. */
+/* Points *ret into `memory` and returns 0. Returns LAYOUT_FOREIGN if it is not a history file or its header is
+ * damaged, or LAYOUT_OTHER_VERSION. */
 int layout_read(struct layout *ret, void *memory, size_t bytes);
 
 uint32_t *layout_row(const struct layout *l, unsigned ring, uint32_t number);
 struct layout_mark *layout_mark(const struct layout *l, unsigned ring, uint32_t number);
 
-/* The mark is one, and stands where it belongs. */
+/* Returns whether the mark at index `at` has a valid checksum and belongs at that index. */
 bool layout_mark_is_whole(const struct layout *l, unsigned ring, uint32_t at);
 bool layout_row_is_whole(const struct layout *l, unsigned ring, uint32_t number);
-/* Around a change of a row: between the two it is none. */
+/* Call before and after changing a row. In between, the row reads as a gap. */
 void layout_row_opens(const struct layout *l, unsigned ring, uint32_t number);
 void layout_row_closes(const struct layout *l, unsigned ring, uint32_t number, uint32_t step);
 

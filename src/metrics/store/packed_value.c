@@ -1,10 +1,11 @@
 #include "metrics/store/packed_value.h"
 
 #define BITS  27u
-#define SHIFT 31u /* the longest */
+#define SHIFT 31u
 #define PART  ((1u << BITS) - 1)
 
-/* One more than shift and bits side by side, since 0 is taken; the very last is left out for that. */
+/* The encoding is (shift, mantissa) + 1, since 0 is a gap. The largest combination is excluded, because it would
+ * wrap to 0. */
 uint32_t packed_value_pack(uint64_t value)
 {
     uint32_t shift = 0;
@@ -17,7 +18,7 @@ uint32_t packed_value_pack(uint64_t value)
         shift++;
     uint64_t part = shift ? (value + ((uint64_t)1 << (shift - 1))) >> shift : value;
 
-    if (part > PART) { /* it was rounded up to one bit more */
+    if (part > PART) { /* rounding overflowed the mantissa */
         part >>= 1;
         shift++;
     }

@@ -7,10 +7,10 @@
 #include <stdint.h>
 
 #define PACKED_VALUE_GAP 0u
-#define METRIC_NONE      UINT64_MAX /* what a gap is as a value */
+#define METRIC_NONE      UINT64_MAX /* an unpacked gap */
 
-uint32_t
-packed_value_pack(uint64_t value); /* what is larger than it can say is the largest it can */
+uint32_t packed_value_pack(uint64_t value); /* saturates */
+/* Returns METRIC_NONE for a gap. */
 uint64_t packed_value_unpack(uint32_t figure);
 
 #endif

@@ -3,7 +3,8 @@
 #include "lib/base/mem.h"
 #include "metrics/store/history_internal.h"
 
-/* The one to read: it reaches back so far, or is the longest. Its last row is not over yet, so one more is needed. */
+/* Returns the finest ring that reaches back to `from_s`, or else the last ring. A ring's newest row is incomplete,
+ * so it does not count. */
 static unsigned ring_for(const struct layout_shape *shape, uint64_t from_s, uint64_t now_s)
 {
     unsigned ring = 0;
@@ -19,7 +20,7 @@ static uint64_t rounded_up(uint64_t value, uint64_t step)
     return (value + step - 1) / step * step;
 }
 
-/* How many steps have a part of the time. */
+/* Counts the steps that overlap the period. */
 static uint64_t steps_in(uint64_t from_s, uint64_t span_s, uint64_t step_s)
 {
     return (from_s + span_s - 1) / step_s - from_s / step_s + 1;
@@ -34,7 +35,7 @@ struct window window_fit(const struct history *h, uint64_t from_s, uint64_t to_s
     uint64_t span_s = to_s > from_s ? to_s - from_s : 1;
     uint64_t step = rounded_up(step_s ? step_s : 1, own_s);
 
-    if (steps_in(from_s, span_s, step) > steps_max) /* both ends may lie within a step */
+    if (steps_in(from_s, span_s, step) > steps_max) /* both ends may fall inside a step */
         step = rounded_up(span_s / (steps_max - 1) + 1, own_s);
     if (step > UINT32_MAX)
         step = UINT32_MAX / own_s * own_s;
@@ -49,7 +50,7 @@ struct window window_fit(const struct history *h, uint64_t from_s, uint64_t to_s
 }
 
 struct sums {
-    uint64_t *values; /* the caller's */
+    uint64_t *values; /* the caller's output array */
     uint32_t *counts;
     const uint32_t *columns;
     size_t n;

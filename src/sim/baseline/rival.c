@@ -8,7 +8,7 @@
 #include <string.h>
 
 struct host {
-    struct swim *swim; /* NULL: it is gone */
+    struct swim *swim; /* NULL after the host was killed */
     bool paused;
     kith_time until_us;
     char uri[64];
@@ -23,9 +23,9 @@ struct rival {
     struct measure *measure;
     struct host *hosts;
     struct swim_out out;
-    uint64_t pauses; /* generation */
+    uint64_t pauses; /* generation of the random pauses */
     uint64_t steps;
-    char *unknown; /* a fault that is not played */
+    char *unknown; /* name of the first unsupported fault */
 };
 
 static void at(struct rival *r, enum sim_kind kind, uint32_t host, kith_time at_us, uint64_t a)
@@ -104,7 +104,7 @@ static void datagram(struct rival *r, uint32_t from, uint32_t to, struct bytes f
     sim_queue_add(&r->queue, &item);
 }
 
-/* What came of a host's step. */
+/* Applies the output of a host's step: view changes and frames. */
 static void act(struct rival *r, uint32_t host, kith_time now_us)
 {
     struct swim_out *out = &r->out;
@@ -181,7 +181,7 @@ static void set_paused(struct rival *r, uint32_t host, bool on, kith_time now_us
     net_host(r->net, host)->paused = on;
 }
 
-/* As script_pause() does it. */
+/* The counterpart of script_pause(). */
 static void pause_again(struct rival *r, const struct sim_item *item)
 {
     const struct scenario_fault *f = &r->options->scenario->faults[item->a];
@@ -267,7 +267,7 @@ static void play(struct rival *r, const struct scenario_fault *f, kith_time now_
 
 /* ---- the run ---- */
 
-/* A host that stands still hears what happened when it goes on. */
+/* Requeues an item for a paused host until it resumes. Returns true if it did. */
 static bool put_off(struct rival *r, const struct sim_item *item)
 {
     const struct host *h = &r->hosts[item->host];
@@ -301,7 +301,7 @@ static void dispatch(struct rival *r, const struct sim_item *item)
     case SIM_RESUME:
         set_paused(r, item->host, false, item->at_us, 0);
         break;
-    default: /* connections that open and close: it does not look */
+    default: /* SWIM ignores link events */
         break;
     }
 }

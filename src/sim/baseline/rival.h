@@ -5,12 +5,12 @@
  * scenario and the same measurements. All members know each other at the start.
  *
  * Over connections, the first ping pays for the handshake, and a lost packet delays frames. Over datagrams it loses
- * them. The supported faults are cut, heal, loss, power, kill, deaf, dumb, pause, resume and pauses. Only the members'
- * views of each other are examined: there are no rows, services or disks.
+ * them. The supported scenario faults are `cut`, `heal`, `loss`, `power`, `kill`, `deaf`, `dumb`, `pause`, `resume` and
+ * `pauses`. Only the members' views of each other are examined: there are no rows, services or disks.
  */
 #include "sim/world.h"
 
-/* options->scenario: not NULL. A fault that it does not know is a violation. */
+/* options->scenario is required. An unsupported fault is reported as a violation. */
 void rival_run(const struct world_options *options, struct world_result *ret);
 
 #endif

@@ -8,8 +8,8 @@
 struct other {
     enum swim_state state;
     uint32_t incarnation;
-    kith_time since_us; /* suspected */
-    uint32_t confirmed; /* by so many others than the first */
+    kith_time since_us; /* start of the suspicion */
+    uint32_t confirmed; /* confirmations after the first suspicion */
     uint32_t by[SWIM_CONFIRM + 1];
 };
 
@@ -18,10 +18,10 @@ struct news {
     uint32_t sent;
 };
 
-/* A ping for another, and what it wants to hear. */
+/* An indirect ping on behalf of `origin`. */
 struct relay {
     uint32_t number, origin, origin_number;
-    kith_time until_us; /* 0: free, or answered */
+    kith_time until_us; /* 0 if the entry is free */
 };
 
 struct swim {
@@ -29,15 +29,15 @@ struct swim {
     bool lifeguard;
     struct rng *rng;
     struct other *others;
-    uint32_t *order; /* in which they are pinged */
+    uint32_t *order; /* the probe order */
     uint32_t next;
     struct news *news;
     size_t news_n, news_cap;
-    uint32_t number;                /* of the last ping */
-    uint32_t target, target_number; /* of this period; NOBODY */
+    uint32_t number;                /* sequence number of the last ping */
+    uint32_t target, target_number; /* this period's probe; `target` may be NO_MEMBER */
     bool answered;
-    uint32_t asked, refused; /* relays, and those that said that they got no answer */
-    uint32_t health;         /* 0: well */
+    uint32_t asked, refused; /* ping-reqs sent, and nacks received */
+    uint32_t health;         /* Lifeguard's local health multiplier; 0 is healthy */
     kith_time period_us, timeout_us, gossip_us;
     struct relay relays[RELAYS];
 };
@@ -91,7 +91,7 @@ void swim_free(struct swim *s)
     mem_free(s);
 }
 
-/* 1,000 times log10(n), n > 0: log2 bit by bit, by squaring. */
+/* Returns 1,000 times log10(n), for n > 0. Computes log2 bit by bit, by squaring. */
 static uint64_t log10_milli(uint64_t n)
 {
     uint64_t whole = 0, part = 0;
@@ -121,7 +121,7 @@ static void feel(struct swim *s, int by)
         s->health--;
 }
 
-/* How long it stays a suspect: shorter with each member that confirms it, by the logarithm (Lifeguard, section 3). */
+/* Returns the suspicion timeout, which shrinks logarithmically with confirmations (Lifeguard, section 3). */
 static kith_time suspicion(const struct swim *s, const struct other *o)
 {
     static const kith_time done_milli[SWIM_CONFIRM + 1] = {0, 631, 1000}; /* log(c + 1) / log 3 */
@@ -133,14 +133,14 @@ static kith_time suspicion(const struct swim *s, const struct other *o)
     return least + more - more / 1000 * done_milli[o->confirmed];
 }
 
-/* ---- news ---- */
+/* ---- dissemination ---- */
 
 static void spread(struct swim *s, const struct swim_update *u)
 {
     struct news *place = NULL;
     for (size_t i = 0; i < s->news_n && !place; i++) {
         if (s->news[i].update.member == u->member)
-            place = &s->news[i]; /* older news about it are over */
+            place = &s->news[i]; /* supersedes the older update about this member */
     }
     if (!place) {
         if (s->news_n == s->news_cap) {
@@ -236,7 +236,7 @@ static void expire(struct swim *s, kith_time now_us, struct swim_out *ret)
 
 /* ---- frames ---- */
 
-/* The updates that were sent least go along. */
+/* Piggybacks the least often sent updates on the frame. */
 static void pack_news(struct swim *s, struct swim_frame *f)
 {
     uint64_t most = (SWIM_REPEAT * log10_milli(s->members + 1) + 999) / 1000;
@@ -279,7 +279,7 @@ static void ping(struct swim *s, struct swim_out *ret, uint32_t to, uint32_t num
     post(s, ret, to, f);
 }
 
-/* A live one at random, not these two; NOBODY when a few draws find none. */
+/* Picks a random member that is not dead, other than this one and `except`. Returns NO_MEMBER after 20 failed picks. */
 static uint32_t draw(struct swim *s, uint32_t but)
 {
     for (int i = 0; i < 20; i++) {
@@ -351,7 +351,7 @@ static void end_period(struct swim *s, kith_time now_us, struct swim_out *ret)
         return;
     }
     if (s->asked == 0 || s->refused < s->asked)
-        feel(s, +1); /* those who were asked do not answer either */
+        feel(s, +1); /* missing nacks suggest a local problem */
     struct swim_update u = {.member = s->target,
                             .incarnation = s->others[s->target].incarnation,
                             .by = s->self,

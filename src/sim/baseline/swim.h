@@ -31,12 +31,12 @@
 #define SWIM_INDIRECT  3
 #define SWIM_GOSSIP    (200 * KITH_MS)
 #define SWIM_GOSSIP_TO 3
-#define SWIM_SUSPICION 4 /* times log10 of the members, in periods */
-#define SWIM_LONGER    6 /* Lifeguard: suspicion that nobody confirms lasts so many times as long */
+#define SWIM_SUSPICION 4 /* the suspicion timeout is this times log10(members) periods */
+#define SWIM_LONGER    6 /* Lifeguard: factor on the timeout of an unconfirmed suspicion */
 #define SWIM_CONFIRM   2
-#define SWIM_HEALTH    8 /* at most so many times slower */
-#define SWIM_REPEAT    4 /* times log10 of the members: how often an update is sent */
-/* What a datagram of 1,400 bytes holds of memberlist's messages. */
+#define SWIM_HEALTH    8 /* cap of Lifeguard's local health multiplier */
+#define SWIM_REPEAT    4 /* an update is sent this times log10(members) times */
+/* The number of memberlist messages that fit in a 1,400-byte datagram. */
 #define SWIM_UPDATES 16
 
 enum swim_state { SWIM_ALIVE, SWIM_SUSPECT, SWIM_DEAD };
@@ -44,19 +44,19 @@ enum swim_kind { SWIM_PING, SWIM_PING_FOR, SWIM_ACK, SWIM_NACK, SWIM_NEWS };
 
 struct swim_update {
     uint32_t member, incarnation;
-    uint32_t by; /* who suspects it */
+    uint32_t by; /* the member that raised the suspicion */
     uint32_t state;
 };
 
 struct swim_frame {
     uint32_t kind, from;
-    uint32_t about; /* SWIM_PING_FOR */
+    uint32_t about; /* target of a SWIM_PING_REQ */
     uint32_t number;
     uint32_t updates_n;
     struct swim_update updates[SWIM_UPDATES];
 };
 
-/* What came of a step. The caller empties it. */
+/* The output of a step. The caller resets the counts. */
 struct swim_out {
     struct swim_letter {
         uint32_t to;
@@ -66,17 +66,17 @@ struct swim_out {
     struct swim_view {
         uint32_t member, incarnation;
         bool alive;
-    } * views; /* members that turned dead, or alive again, in its eyes */
+    } * views; /* members that it now considers dead, or alive again */
     size_t views_n, views_cap;
 };
 
 void swim_out_deinit(struct swim_out *out);
-/* Bytes of a frame that are in use. */
+/* Returns the used size of a frame, in bytes. */
 size_t swim_frame_size(const struct swim_frame *f);
 
 struct swim;
 
-/* It knows all `members` and holds them for alive. rng: borrowed. */
+/* The new member considers all `members` alive. `rng` is borrowed. */
 struct swim *swim_new(uint32_t self, uint32_t members, bool lifeguard, struct rng *rng);
 void swim_free(struct swim *s);
 

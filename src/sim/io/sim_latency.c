@@ -11,10 +11,10 @@
 #include <unistd.h>
 
 #define FILE_NAME "latency/PlanetLabData_1.gz"
-/* Beyond it a number is no round trip. */
+/* Larger values are rejected as implausible. */
 #define RTT_MAX_MS 10000.0
 
-/* What gzip -dc says, with a 0 after it. False: it could not. */
+/* Appends the output of gzip -dc. Returns false on failure. */
 static bool unpack(const char *path, struct buf *ret)
 {
     struct spawn_plan plan = {.argv = (const char *const[]){"gzip", "-dc", "--", path, NULL},

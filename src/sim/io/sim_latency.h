@@ -12,7 +12,7 @@ struct sim_latency {
     uint32_t *rtt_us;
 };
 
-/* Reads the file below `data_directory`. 1: it is missing or invalid, which has been reported on stderr. */
+/* Reads the file below `data_directory`. Returns 0, or 1 after reporting on stderr that it is missing or invalid. */
 int sim_latency_load(struct sim_latency *ret, const char *data_directory);
 void sim_latency_deinit(struct sim_latency *l);
 

@@ -1,8 +1,8 @@
 #ifndef KITH_SIM_IO_SIM_REPORT_H
 #define KITH_SIM_IO_SIM_REPORT_H
 /*
- * What kith-sim prints about one run: a line of text, and on failure why, and the command to repeat it;
- * or one JSON object.
+ * Prints the result of one run, as one JSON object or as text. For a failed run, the text includes the reasons and the
+ * command to reproduce it.
  */
 #include "sim/world.h"
 
@@ -11,12 +11,12 @@ struct sim_report {
     const char *scenario; /* file, or NULL */
     const struct world_result *result;
     bool twice, same;
-    bool measures;    /* print what was measured, in text too */
-    double wall_s;    /* what it took on this machine; not part of the result that a seed gives */
-    double rss_bytes; /* the process at its largest */
+    bool measures;    /* include the measurements in the text output too */
+    double wall_s;    /* real run time; not deterministic */
+    double rss_bytes; /* peak RSS of the process */
 };
 
-/* True: nothing was violated, all converged, both runs (if two) were the same. */
+/* Returns true if there was no violation, the cluster converged where required, and a repeated run was identical. */
 bool sim_report_print(const struct sim_report *r, bool json);
 
 #endif

@@ -15,7 +15,7 @@ static int complain(struct spec_errors *errors)
     return 1;
 }
 
-/* Service files stand beside the scenario. */
+/* Resolves a service file's path relative to the scenario file. */
 static char *beside(struct arena *mem, const char *path, struct bytes file)
 {
     const char *slash = strrchr(path, '/');

@@ -5,18 +5,18 @@
  */
 #include "sim/world.h"
 
-struct sim_scenario { /* a zeroed one is none */
+struct sim_scenario { /* all zeros means no scenario */
     bool loaded;
     struct arena mem;
     struct scenario scenario;
     struct world_apply *applies;
 };
 
-/* 0, or 1: what is wrong stands on standard error. */
+/* Returns 0, or 1 after printing the errors to stderr. */
 int sim_scenario_load(struct sim_scenario *s, const char *path);
 void sim_scenario_deinit(struct sim_scenario *s);
 
-/* Fills in what the options leave open. Borrows from s. */
+/* Applies the scenario to the options, keeping peers, duration and seed if they are set. They borrow from `s`. */
 void sim_scenario_use(const struct sim_scenario *s, struct world_options *options);
 
 #endif
